@@ -7,6 +7,8 @@ VERSION ?= $(shell sh tools/version.sh)
 LDFLAGS  = -s -w -X catbird/server/telemetry.version=$(VERSION)
 BIN     := bin
 TOOLS   := .tools
+# nomsgpack leaves out a large part of gin that Catbird does not use.
+BUILD    = CGO_ENABLED=0 go build -trimpath -tags=nomsgpack,$(TAGS)
 # Tests must not use the settings of a service on this machine.
 export CATBIRD_ENV_FILE :=
 
@@ -15,7 +17,7 @@ SERVERS  = go run $(GOTESTFLAGS) ./test/withservers --
 TEST    := env GORACE=atexit_sleep_ms=0 go test -p 2 -vet=off -timeout 15m
 # Every step of CI that compiles Catbird uses these flags, so that each package is compiled once.
 # Disabling debug information and inlining halves the compile time. checkptr is off because Catbird
-# does not use unsafe pointers, and nomsgpack leaves out a large part of gin that it does not use.
+# does not use unsafe pointers.
 # The race detector skips SQLite, which is translated C code, and the library that the ring calls
 # under its lock. Do not skip a package that uses generics: that causes false reports.
 QUICK       := -dwarf=false -d=checkptr=0
@@ -36,11 +38,12 @@ run: build demo ## Run a cluster in one process and show what clients notice whe
 
 .PHONY: demo
 demo:
-	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo
+	@$(BUILD) -o $(BIN)/demo ./test/demo
 
 build: ## Build catbird-server and catbirdctl into bin/
+	@test -e $(BIN)/catbird-server || echo 'Compiling Catbird. The first time, this takes a few minutes.'
 	@mkdir -p $(BIN)
-	CGO_ENABLED=0 go build -trimpath $(if $(TAGS),-tags=$(TAGS)) -ldflags '$(LDFLAGS)' -o $(BIN)/ ./cmd/...
+	$(BUILD) -ldflags '$(LDFLAGS)' -o $(BIN)/ ./cmd/...
 
 .PHONY: build-with-app
 build-with-app: web ## Build them with the chat app inside catbird-server, as in a release (needs Node)
@@ -253,7 +256,7 @@ release: goreleaser web site ## Build archives for four platforms, SBOMs, the ch
 
 smoke: ## Test a deployment through its client port (URL=https://…, with JWT_SECRET, KEYS=file or TOKEN=file; HEALTH=no: without /health)
 	@test -n "$(URL)" || { echo "set URL to the client port: make smoke URL=https://…"; exit 2; }
-	@mkdir -p $(BIN) && CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN)/ ./cmd/catbirdctl
+	@mkdir -p $(BIN) && $(BUILD) -ldflags '$(LDFLAGS)' -o $(BIN)/ ./cmd/catbirdctl
 	@$(BIN)/catbirdctl smoke --url "$(URL)" $(if $(KEYS),--keys "$(KEYS)") $(if $(TOKEN),--token "$(TOKEN)") \
 		$(if $(filter no,$(HEALTH)),--without-health)
 
@@ -299,6 +302,10 @@ image: ## Build the container image IMAGE:VERSION (PUSH=1: also push it; PLATFOR
 	docker $(if $(PLATFORMS),buildx build --platform $(PLATFORMS) $(if $(PUSH),--push),build) \
 		--build-arg VERSION=$(VERSION) --build-arg REVISION=$$(git rev-parse HEAD 2>/dev/null) -t $(IMAGE):$(VERSION) .
 	$(if $(PUSH),$(if $(PLATFORMS),,docker push $(IMAGE):$(VERSION)))
+
+.PHONY: trial
+trial: ## Build the image, load it into your kind, minikube or k3d, and install three nodes with PostgreSQL and Redis
+	@sh tools/trial.sh
 
 version:
 	@echo $(VERSION)

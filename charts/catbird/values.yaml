@@ -2,6 +2,18 @@
 # validates them. An empty value is not set. Values without a comment mean the same as in
 # the Kubernetes API.
 
+trial:
+  # Also install PostgreSQL and Redis, generate all secrets, and request few resources. Not for production: uninstalling deletes the data.
+  enabled: false
+  # Image of PostgreSQL, in docker.io or global.imageRegistry.
+  postgresImage: library/postgres:18
+  # Image of Redis.
+  redisImage: library/redis:8
+
+global:
+  # Registry of all images. Overrides image.registry.
+  imageRegistry: ""
+
 # Replaces the chart's name in the names of objects.
 nameOverride: ""
 # Prefix of the names of all objects. Default: the release's and the chart's name.
@@ -104,7 +116,7 @@ database:
   # The URL itself, instead of a Secret.
   url: ""
   embedded:
-    # Use SQLite on a volume, with nightly backups on another. Requires one node without Redis.
+    # Use SQLite on a volume, with nightly backups on another. This installs one node without Redis.
     enabled: false
     # Size of the volume. Without S3_BUCKET, it also holds the attachments, and each account may use an eighth of it for them. An upgrade cannot change it.
     size: 1Gi
@@ -261,6 +273,9 @@ networkPolicy:
   internal: []
   # Additional peers for the gossip port.
   gossip: []
+
+# When a Job first checks the settings with the new image: upgrade, always (for Argo CD, which cannot tell an upgrade) or never.
+settingsCheck: upgrade
 
 migration:
   job:

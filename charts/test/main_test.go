@@ -85,9 +85,8 @@ func readFile(t *testing.T, file string) string {
 // matrix contains typical values: the defaults, single features, and all features together.
 var matrix = map[string]string{
 	"default": "",
+	"trial":   `{trial: {enabled: true}, config: {SERVICE_DID: ""}, settingsCheck: always}`,
 	"single": `
-replicas: 1
-redis: {enabled: false}
 database: {embedded: {enabled: true, storageClass: fast}}
 shutdown: {drainDelaySeconds: 0}`,
 	"single on PostgreSQL": `

@@ -236,7 +236,11 @@ func (rc *referenceChecker) checkService(s *corev1.Service) {
 	if s.Spec.PublishNotReadyAddresses && !headless {
 		rc.fail("sends clients to pods that are not ready")
 	}
-	for _, pod := range rc.selectPods(&metav1.LabelSelector{MatchLabels: s.Spec.Selector}, "node") {
+	component := "node"
+	if own := s.Labels["app.kubernetes.io/component"]; own == "postgres" || own == "redis" {
+		component = own
+	}
+	for _, pod := range rc.selectPods(&metav1.LabelSelector{MatchLabels: s.Spec.Selector}, component) {
 		for _, p := range s.Spec.Ports {
 			if p.TargetPort.StrVal != p.Name {
 				rc.fail("port %s has the target %s", p.Name, p.TargetPort.String())

@@ -81,7 +81,11 @@ var invalidValues = []struct{ values, text string }{
 	{`check: {schedule: daily}`, "/check/schedule"},
 	{`check: {since: "two days"}`, "/check/since"},
 	// Values that contradict each other.
-	{`{database: {embedded: {enabled: true}}, redis: {enabled: false}}`, "supports only one node"},
+	{`{replicas: 2, database: {embedded: {enabled: true}}}`, "supports only one node"},
+	{`{database: {embedded: {enabled: true}}, redis: {url: "redis://redis"}}`, "supports only one node"},
+	{`{trial: {enabled: true}, database: {existingSecret: mine}}`, "installs its own PostgreSQL"},
+	{`{trial: {enabled: true}, database: {embedded: {enabled: true}}}`, "installs its own PostgreSQL"},
+	{`{trial: {enabled: true}, migration: {job: {enabled: true}}}`, "installs its own PostgreSQL"},
 	{`{replicas: 1, canary: {enabled: true}, database: {embedded: {enabled: true}}, redis: {enabled: false}}`, "supports only one node"},
 	{`redis: {enabled: false}`, "several nodes need Redis"},
 	{`{replicas: 1, redis: {enabled: false}, autoscaling: {enabled: true, minReplicas: 1}}`, "several nodes need Redis"},

@@ -21,6 +21,7 @@ import (
 
 type serveCmd struct {
 	config.Config `embed:""`
+	CheckSettings bool `name:"check-settings" help:"Only check the settings, and exit. This needs no database and changes nothing."`
 }
 
 // Run serves until ctx is canceled, and then shuts down gracefully.
@@ -32,7 +33,7 @@ func (c *serveCmd) Run(ctx context.Context, s streams, command *kong.Context) er
 	if err != nil {
 		return err
 	}
-	if err := prepareConfig(&c.Config); err != nil {
+	if err := prepareConfig(&c.Config); err != nil || c.CheckSettings {
 		return err
 	}
 	log, err := loggerOf(s, command, c.Log)

@@ -66,6 +66,8 @@ func startCluster(t *testing.T) *cluster {
 		"apiserver.crt": readFile(t, filepath.Join(c.dir, "apiserver.crt")),
 	}))}
 	disks = append(disks, c.write(t, "sandbox.tar", sandboxImage(t)), c.write(t, "previous.tar", previous.image(t)), c.write(t, "current.tar", current.image(t)))
+	postgres, redis := serverImages(t)
+	disks = append(disks, c.write(t, "postgres.tar", postgres), c.write(t, "redis.tar", redis))
 	c.boot(t, 1, disks)
 	c.cutPower = c.boot(t, 2, disks)
 	c.retry(t, "kubectl", "wait", "node/machine1", "node/machine2", "--for=condition=Ready", "--timeout=10s")

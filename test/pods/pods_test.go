@@ -34,6 +34,7 @@ func TestPods(t *testing.T) {
 		run      func(*testing.T, *release)
 		installs bool
 	}{
+		{name: "trial", run: trial, installs: true},
 		{name: "previous-release", run: upgradeFromPreviousRelease, installs: true},
 		{name: "helm-test", run: func(t *testing.T, r *release) { r.install(t, current); helmTest(t, r) }, installs: true},
 		{name: "restart", run: restart},
@@ -48,7 +49,7 @@ func TestPods(t *testing.T) {
 	} {
 		t.Run(step.name, func(t *testing.T) {
 			defer func() {
-				if r.ready = !t.Failed(); !r.ready {
+				if r.ready = !t.Failed() && step.name != "trial"; t.Failed() {
 					r.saveState(t)
 				}
 			}()
@@ -128,7 +129,13 @@ func upgradeAndRollBack(t *testing.T, r *release) {
 func stageWrongSettings(t *testing.T, r *release) {
 	reason := regexp.MustCompile(`(?s)Message: .*catbird-server: error: [^\n]*CORS_ORIGINS`)
 	r.planned(t, func() {
-		r.upgrade(t, "updateStrategy.partition=2", "config.CORS_ORIGINS=app.example.org", "jwtSecret.value=another "+jwtSecret)
+		serving := r.uid(t, "catbird-2")
+		out, err := r.try(t, "helm", "upgrade", "catbird", current.chart(), r.values, "--set=config.MESSAGE_RETENTION=6m")
+		if t.Log(out); err == nil || !strings.Contains(out, "6m can mean months or minutes") || r.uid(t, "catbird-2") != serving {
+			t.Errorf("the upgrade was not stopped with the server's message: %v", err)
+		}
+		r.upgrade(t)
+		r.upgrade(t, "settingsCheck=never", "updateStrategy.partition=2", "config.CORS_ORIGINS=app.example.org", "jwtSecret.value=another "+jwtSecret)
 		await(t, func() error {
 			if out, _ := r.try(t, "kubectl", "describe", "pod/catbird-2"); !reason.MatchString(out) { // the output includes the error
 				return errors.New("kubectl describe does not show why the pod fails:\n" + out)
@@ -157,13 +164,7 @@ func canary(t *testing.T, r *release) {
 		if !r.logsText(t, "catbird-canary-0") {
 			t.Error("the canary lacks its setting")
 		}
-		served := regexp.MustCompile(`http_requests_total\{.*op="get_convos".*\} [1-9]`)
-		await(t, func() error {
-			if !served.MatchString(r.run(t, "kubectl", "get", "--raw=/api/v1/namespaces/default/pods/catbird-canary-0:8080/proxy/metrics")) {
-				return errors.New("the canary has served no client")
-			}
-			return nil
-		})
+		r.awaitRequest(t, "catbird-canary-0", "get_convos")
 		r.upgrade(t)
 		r.awaitNodes(t, 3)
 	})

@@ -62,8 +62,7 @@ type release struct {
 
 // install replaces the release by a new one with three pods, and with its own databases and bucket.
 func (r *release) install(t *testing.T, v version) {
-	r.run(t, "helm", "uninstall", "catbird", "--ignore-not-found", "--wait", "--cascade=foreground")
-	r.run(t, "kubectl", "delete", "secrets,pods", "--all")
+	r.uninstall(t)
 	redis, err := servers.StartRedis()
 	check(t, err)
 	r.whole.Cleanup(redis.Close)
@@ -96,6 +95,22 @@ func (r *release) install(t *testing.T, v version) {
 	r.values = "--values=" + r.write(t, "values.json", values)
 	r.run(t, "helm", "install", "catbird", v.chart(), r.values, "--wait")
 	r.awaitNodes(t, 3)
+}
+
+func (r *release) uninstall(t *testing.T) {
+	r.run(t, "helm", "uninstall", "catbird", "--ignore-not-found", "--wait", "--cascade=foreground")
+	r.run(t, "kubectl", "delete", "secrets,jobs,pods", "--all")
+}
+
+// awaitRequest waits until a pod has served a client with the operation op.
+func (r *release) awaitRequest(t *testing.T, pod, op string) {
+	served := regexp.MustCompile(`http_requests_total\{.*op="` + op + `".*\} [1-9]`)
+	await(t, func() error {
+		if !served.MatchString(r.run(t, "kubectl", "get", "--raw=/api/v1/namespaces/default/pods/"+pod+":8080/proxy/metrics")) {
+			return fmt.Errorf("%s has not served %s", pod, op)
+		}
+		return nil
+	})
 }
 
 // expose returns a URL under which the pods reach a server on loopback.

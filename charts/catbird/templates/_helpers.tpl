@@ -70,7 +70,7 @@ annotations:
 {{- $image := .root.Values.image }}
 {{- $digest := .digest | default (ternary "" $image.digest (not (empty .tag))) }}
 {{- $tag := .tag | default $image.tag | default .root.Chart.AppVersion }}
-{{- with $image.registry }}{{ trimSuffix "/" . }}/{{ end }}{{ $image.repository }}
+{{- with .root.Values.global.imageRegistry | default $image.registry }}{{ trimSuffix "/" . }}/{{ end }}{{ $image.repository }}
 {{- if $digest }}@{{ $digest }}{{ else }}:{{ $tag }}{{ end }}
 {{- end }}
 

@@ -16,7 +16,15 @@ template gets the same random values. Values of an existing Secret are kept.
 {{- $kept := index $found "GOSSIP_KEY" | default (randBytes 32 | b64enc) }}
 {{- $_ := set $data "GOSSIP_KEY" (ternary (b64enc .Values.gossipKey.value) $kept (ne .Values.gossipKey.value "")) }}
 {{- end }}
-{{- if not .Values.jwtSecret.existingSecret }}{{ with .Values.jwtSecret.value }}{{ $_ := set $data "JWT_SECRET" (b64enc .) }}{{ end }}{{ end }}
+{{- if and (include "catbird.devTokens" .) (not .Values.jwtSecret.existingSecret) }}
+{{- $_ := set $data "JWT_SECRET" (b64enc .Values.jwtSecret.value | default (index $found "JWT_SECRET") | default (randAlphaNum 48 | b64enc)) }}
+{{- end }}
+{{- if .Values.trial.enabled }}
+{{- $password := index $found "TRIAL_PASSWORD" | default (randAlphaNum 32 | b64enc) }}
+{{- $_ := set $data "TRIAL_PASSWORD" $password }}
+{{- $_ := set $data "DATABASE_URL" (printf "postgresql://postgres:%s@%s-postgres/postgres?sslmode=disable" (b64dec $password) (include "catbird.fullname" .) | b64enc) }}
+{{- $_ := set $data "REDIS_URL" (printf "redis://:%s@%s-redis:6379" (b64dec $password) (include "catbird.fullname" .) | b64enc) }}
+{{- end }}
 {{- with .Values.s3Secret.value }}{{ $_ := set $data "S3_SECRET_ACCESS_KEY" (b64enc .) }}{{ end }}
 {{- $_ := set .Values "renderedSecret" $data }}
 {{- end }}

@@ -62,7 +62,8 @@
 
 {{/* "true" if the nodes accept development tokens, which are signed with JWT_SECRET. */}}
 {{- define "catbird.devTokens" -}}
-{{- if or .Values.jwtSecret.value .Values.jwtSecret.existingSecret }}true{{ end }}
+{{- $trial := and .Values.trial.enabled (not .Values.domain) (not (include "catbird.isSet" (list . "SERVICE_DID"))) }}
+{{- if or .Values.jwtSecret.value .Values.jwtSecret.existingSecret $trial }}true{{ end }}
 {{- end }}
 
 {{/* "true" if a setting is in config or extraEnv: (list $ "name"). */}}

@@ -2,7 +2,7 @@
 Rejects values that contradict each other. The schema has already checked each value on its own.
 */}}
 {{- define "catbird.validate" -}}
-{{- range $part := list "Names" "Servers" "Bucket" "Shutdown" "Scale" "Updates" "Extras" "Resources" "Service" "Domain" "Contact" "Monitoring" }}
+{{- range $part := list "Names" "Trial" "Servers" "Bucket" "Shutdown" "Scale" "Updates" "Extras" "Resources" "Service" "Domain" "Contact" "Monitoring" }}
 {{- include (printf "catbird.validate%s" $part) $ }}
 {{- end }}
 {{- end }}
@@ -15,12 +15,27 @@ Rejects values that contradict each other. The schema has already checked each v
 {{- end }}
 {{- end }}
 
+{{/* A trial must not replace the database of another installation. */}}
+{{- define "catbird.validateTrial" -}}
+{{- $v := .Values }}
+{{- if $v.trial.enabled }}
+{{- $own := or $v.database.url $v.redis.url (ne $v.database.existingSecret "catbird-database") (ne $v.redis.existingSecret "catbird-redis") }}
+{{- if or $own $v.database.embedded.enabled (not $v.redis.enabled) $v.migration.job.enabled }}
+{{- fail "trial.enabled: installs its own PostgreSQL and Redis: remove database, redis and migration" }}
+{{- end }}
+{{- $name := include "catbird.fullname" . }}
+{{- if and (lookup "apps/v1" "StatefulSet" (include "catbird.namespace" .) $name) (not (lookup "v1" "Service" (include "catbird.namespace" .) (print $name "-postgres"))) }}
+{{- fail (printf "trial.enabled: %s is already installed with another database: choose another namespace or release name" $name) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{/* PostgreSQL, Redis and secrets. */}}
 {{- define "catbird.validateServers" -}}
 {{- $v := .Values }}
 {{- $multiNode := include "catbird.multiNode" . }}
 {{- if and $v.database.embedded.enabled (or $multiNode $v.redis.enabled) }}
-{{- fail "database.embedded: supports only one node: set replicas to 1 and redis.enabled, canary.enabled and autoscaling.enabled to false, or use PostgreSQL" }}
+{{- fail "database.embedded: supports only one node: remove replicas, redis.url, canary and autoscaling, or use PostgreSQL" }}
 {{- end }}
 {{- if and $multiNode (not $v.redis.enabled) }}
 {{- fail "redis.enabled: several nodes need Redis: enable it, or set replicas to 1 and canary.enabled and autoscaling.enabled to false" }}
@@ -45,7 +60,7 @@ Rejects values that contradict each other. The schema has already checked each v
 {{- end }}
 {{- $dev := include "catbird.devTokens" . }}
 {{- if not (or $dev $v.domain (get $v.config "SERVICE_DID") (include "catbird.inExtraEnv" (list . "SERVICE_DID"))) }}
-{{- fail "config.SERVICE_DID: set it to the DID of this service, such as did:web:chat.example.org, or set domain, or set jwtSecret for development and tests" }}
+{{- fail "config.SERVICE_DID: set it to the DID of this service, such as did:web:chat.example.org, or set domain, or set trial.enabled or jwtSecret for development and tests" }}
 {{- end }}
 {{- if and $dev $v.tests.keysSecret }}
 {{- fail "tests.keysSecret: with jwtSecret, nodes do not accept tokens signed with these keys: remove one of them" }}

@@ -25,6 +25,7 @@ type Typed = metav1.Object
 
 // types are the kinds that the chart can create.
 var types = map[string]func() Typed{
+	"apps/v1 Deployment":                      func() Typed { return &appsv1.Deployment{} },
 	"apps/v1 StatefulSet":                     func() Typed { return &appsv1.StatefulSet{} },
 	"autoscaling/v2 HorizontalPodAutoscaler":  func() Typed { return &autoscalingv2.HorizontalPodAutoscaler{} },
 	"batch/v1 CronJob":                        func() Typed { return &batchv1.CronJob{} },

@@ -11,6 +11,8 @@ func (o Object) Pod() *corev1.PodTemplateSpec {
 	switch t := o.Typed.(type) {
 	case *appsv1.StatefulSet:
 		return &t.Spec.Template
+	case *appsv1.Deployment:
+		return &t.Spec.Template
 	case *batchv1.Job:
 		return &t.Spec.Template
 	case *batchv1.CronJob:

@@ -53,6 +53,8 @@ type Options struct {
 	Files map[string]string
 	// Defaults replace the chart's values.yaml, as `helm upgrade --reuse-values` does. nil keeps it.
 	Defaults Values
+	// Upgrade renders the release as `helm upgrade` does.
+	Upgrade bool
 }
 
 // Release is a rendered chart.
@@ -72,7 +74,7 @@ func (c *Chart) Render(values Values, o Options) (*Release, error) {
 	if o.Defaults != nil {
 		loaded.Values = o.Defaults
 	}
-	release := common.ReleaseOptions{Name: cmp.Or(o.Release, "catbird"), Namespace: cmp.Or(o.Namespace, "chat"), Revision: 1, IsInstall: true}
+	release := common.ReleaseOptions{Name: cmp.Or(o.Release, "catbird"), Namespace: cmp.Or(o.Namespace, "chat"), Revision: 1, IsInstall: !o.Upgrade, IsUpgrade: o.Upgrade}
 	all, err := util.ToRenderValues(loaded, values, release, nil)
 	if err != nil {
 		return nil, fmt.Errorf("values: %w", err)

@@ -1,10 +1,7 @@
 # One node with an embedded database, for development.
-replicas: 1
 database:
   embedded:
     enabled: true
-redis:
-  enabled: false
 jwtSecret:
   existingSecret: catbird-cluster
 config:
