@@ -19,23 +19,27 @@ export { PROFILE_SCOPE, setPublicProfile, type PublicProfileChange } from './atp
 export { findAccount } from './atproto/findaccount.js'
 export { oauthScope } from './atproto/serviceauth.js'
 
-/** `service` is required, and outside browsers so is `store`. All other options have defaults. */
+/**
+ * Outside a browser, `store` is required: use one for each account and server. The defaults are indexedDBStore() with
+ * the DID, the stored or a random `deviceId`, browserName(), and repositoryIdentity() with the user's PDS as
+ * `handleResolver`.
+ */
 export interface AgentOptions
   extends
     Partial<Omit<Options, 'service' | 'did' | 'token'>>,
     Pick<RepositoryOptions, 'plcDirectory' | 'handleResolver' | 'allowLocalhost' | 'allowPrivate'> {
   /** The URL of the server or its load balancer. */
   service: string
-  /** The server's SERVICE_DID. Default: the DID that the server publishes. */
+  /** The server's SERVICE_DID. By default, the client asks the server, and verifies that except on localhost. */
   serviceDid?: string
 }
 
-/** Opens the device of the agent's account. It works offline once the device is registered. */
+/** Opens the device of the agent's account. Throws SignedOut if the agent is not signed in, or lacks the scope. */
 export async function openWithAgent(agent: AtprotoAgent, options: AgentOptions): Promise<Catbird> {
   return Catbird.open(await optionsFor(agent, options))
 }
 
-/** Returns the options for Catbird.open, Catbird.listDevices, Catbird.removeDevice and readNotification. */
+/** Returns the options that openWithAgent would use, for the static methods of `Catbird` and for readPush. */
 export async function optionsFor(agent: AtprotoAgent, given: AgentOptions): Promise<Options> {
   const did = signedInDid(agent)
   const { serviceDid, plcDirectory, handleResolver, allowLocalhost, allowPrivate, ...rest } = { ...given }
@@ -70,10 +74,7 @@ export interface CurrentProfile {
   picture?: Picture
 }
 
-/**
- * Reads an account's profile from its PDS, without a cache or a session. Throws if it cannot determine whether the
- * account has a profile.
- */
+/** Reads an account's profile from its PDS, without a cache or a session. Throws if it cannot be read. */
 export async function getPublicProfile(
   did: string,
   options: Pick<AgentOptions, 'plcDirectory' | 'allowLocalhost' | 'allowPrivate' | 'fetch'> = {},

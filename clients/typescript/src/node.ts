@@ -90,8 +90,8 @@ export function fileStore(directory: string): Store {
 }
 
 /**
- * Moves the device of a fileStore into the empty store `to`, and reports whether there was one. Call it before each
- * open(): it finishes a move that was interrupted, and otherwise does nothing.
+ * Moves the device of a fileStore into the empty store `to`, which needs wipe(), and reports whether there was one.
+ * Call it before each open(): it finishes a move that was interrupted, and otherwise does nothing.
  */
 export function moveFileStore(directory: string, to: Store): Promise<boolean> {
   return move(directory, fileStore(directory), to)

@@ -63,10 +63,7 @@ export interface PushContent extends NotifiedMessage {
   displayName?: string
   /** The account has since read or muted the conversation. Make no sound, and do not trust the push's badge. */
   settled?: true
-  /**
-   * Set if the message notifies despite a mute, because it mentions the account. Pass such a notification to
-   * findOutdated() with the kind `mention`.
-   */
+  /** Set if a mention notifies despite a mute. Pass its notification to findOutdated() with the kind `mention`. */
   passesMute?: true
 }
 
@@ -144,10 +141,8 @@ async function describe(options: Options, push: Push, timeoutMs: number): Promis
 }
 
 /**
- * Decrypts the message that a push notification names, whether or not the app is running. It writes nothing to the
- * store, and marks nothing as read. It resolves to undefined if there is nothing to show.
- *
- * It throws TimedOut after `timeoutMs`, 20 seconds by default. Cleaning up takes at most one more second.
+ * Decrypts the message that a webhook's notification names, whether or not the app is running. It marks nothing as
+ * read, and resolves to undefined if there is nothing to show. Throws TimedOut after 20 seconds or `timeoutMs`.
  */
 export async function readNotification(
   options: Options,

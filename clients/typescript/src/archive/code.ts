@@ -37,7 +37,7 @@ const symbolFor = (typed: string) => Object.entries(LOOK_ALIKES).find(([, all]) 
 const symbolAt = (value: number) => ALPHABET.charAt(value % ALPHABET.length)
 const checkSymbols = (symbols: string) => Array.from(sha256(toUtf8(symbols)).subarray(0, 2), symbolAt).join('')
 
-/** Returns a new code for exportHistory, such as 7K2M-0XWA-…. Nobody can recover an archive without it. */
+/** Returns a new code, such as 7K2M-0XWA-…, which can serve many archives. Nobody can open them without it. */
 export function newRecoveryCode(): string {
   let symbols = ''
   while (symbols.length < RANDOM_SYMBOLS) {

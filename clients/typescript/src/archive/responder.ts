@@ -30,10 +30,7 @@ export async function historyRequests(me: Catbird): Promise<HistoryRequest[]> {
   })
 }
 
-/**
- * Calls `listener` with the result of historyRequests, at first and whenever it changes. Returns a function that stops
- * that. `onError` is called if watching ends for another reason than a closed client.
- */
+/** Reports historyRequests() at first and after each change, until you call the result or `onError` is called. */
 export function watchHistoryRequests(
   me: Catbird,
   listener: (requests: HistoryRequest[]) => void,

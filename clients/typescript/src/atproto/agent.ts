@@ -1,6 +1,6 @@
 import { BLOB_TIMEOUT_MS, requestJson, xrpcPath } from './xrpc.js'
 
-/** An Agent or AtpAgent of @atproto/api, or an OAuthSession of @atproto/oauth-client. */
+/** An `Agent` or AtpAgent of `@atproto/api`, or an OAuthSession of `@atproto/oauth-client`. */
 export interface AtprotoAgent {
   readonly did?: string | undefined
   /** Sends an authenticated request to a path at the user's PDS. */

@@ -15,10 +15,7 @@ export function unescapeOnce(text: string): string {
   }
 }
 
-/**
- * Returns the fragment of an invitation link or a chat link in its clean form, or undefined if the text has neither.
- * The link may still be incomplete.
- */
+/** Returns the part from `#` on of an invitation link or a chat link in a text, cleaned. It may be incomplete. */
 export function routeInLink(text: string): string | undefined {
   const [, slash, kind, path = ''] = ROUTE.exec(typeof text === 'string' ? trim(text.slice(0, MAX_LENGTH)) : '') ?? []
   if (!kind) return undefined

@@ -14,7 +14,7 @@ export function checkAppUrl(appUrl: string): void {
     throw new CatbirdError('InvalidRequest', 'appUrl must be a URL such as https://chat.example.com')
 }
 
-/** Returns the DID or the handle in a result of chatLink() or in its fragment, or undefined for anything else. */
+/** Returns the account in a result of chatLink(). Anybody can make a user open a link, so ask before direct(). */
 export function accountInLink(link: string): string | undefined {
   try {
     return nameInChatLink(link) ? nameOf(link) : undefined

@@ -3,7 +3,10 @@ import { Documents } from './documents.js'
 import type { RepositoryOptions } from './repository.js'
 import { isHandle, parseAccount } from './syntax.js'
 
-/** Returns the DID of an account and the URL of its PDS, where a program can then sign in. */
+/**
+ * Returns the DID of an account and the URL of its PDS, where a program can then sign in. Pass a `handleResolver` that
+ * you trust: a dishonest one could name its own PDS, and so receive the password.
+ */
 export async function findAccount(
   account: string,
   options: Omit<RepositoryOptions, 'putRecord' | 'deleteRecord'>,

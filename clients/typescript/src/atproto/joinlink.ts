@@ -23,7 +23,7 @@ function unescapeName(text: string): string {
 export const formatJoinLink = (appUrl: string, { creator, secret, name }: JoinLink): string =>
   new URL(`#/join/${creator}/${secret}/${escapeName(toLabel(name))}`, appUrl).href
 
-/** Reads a result of Conversation.link() or its fragment. It returns undefined for anything else. */
+/** Reads the invitation link in a text. Anybody can write a link, so ask the user before you call askToJoin(). */
 export function readJoinLink(text: string): JoinLink | undefined {
   const [, creator, secret, name = ''] = JOIN_LINK.exec(routeInLink(text) ?? '') ?? []
   try {

@@ -15,13 +15,13 @@ export const PROFILE_SCOPE = `repo:${COLLECTION} blob:image/jpeg`
 /** Fields that are left out stay unchanged. An empty name or a picture of `null` removes that field. */
 export interface PublicProfileChange {
   displayName?: string
-  /** A result of prepareProfilePicture(). */
+  /** A result of prepareProfilePicture(), of up to 1,000,000 bytes. */
   picture?: Picture | null
 }
 
 const isError = (error: unknown, name: string) => error instanceof XrpcError && error.error === name
 
-/** Sets a name and a picture that everybody on the internet can see. Throws SignedOut if the session may not do that. */
+/** Sets the name and picture that everybody sees, also on Bluesky. Throws SignedOut without PROFILE_SCOPE. */
 export async function setPublicProfile(agent: AtprotoAgent, change: PublicProfileChange): Promise<void> {
   const { name } = checkProfile({ name: change.displayName })
   const picture = change.picture && checkPicture(change.picture, MAX_PORTRAIT_BYTES)

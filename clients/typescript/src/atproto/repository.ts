@@ -15,7 +15,7 @@ import { readNeighborProfile, readPicture, readProfile } from './profiles.js'
 export type { DeviceRecord }
 
 export interface RepositoryOptions {
-  /** Calls com.atproto.repo.putRecord on the user's PDS with this JSON input. */
+  /** Calls `com.atproto.repo.putRecord` on the user's PDS. Pass on every field, including `swapRecord`. */
   putRecord(input: {
     repo: string
     collection: string
@@ -27,11 +27,11 @@ export interface RepositoryOptions {
   deleteRecord?(input: { repo: string; collection: string; rkey: string; swapRecord?: string }): Promise<unknown>
   /** Default: https://plc.directory. */
   plcDirectory?: string
-  /** Enables handles: the URL of a service with com.atproto.identity.resolveHandle, or a function that returns the DID. */
+  /** Enables handles: a trusted URL for `com.atproto.identity.resolveHandle`, or a function that returns the DID. */
   handleResolver?: string | ((handle: string) => Promise<string | undefined>)
   /** For development: also contacts a PDS on localhost, even over HTTP. Default: false. */
   allowLocalhost?: boolean
-  /** Whether the client contacts private addresses that other accounts name, over HTTPS. Default: false. */
+  /** Also contacts private addresses, over HTTPS. Other accounts choose them, so set it only for private PDSes. */
   allowPrivate?: boolean
   /** Replaces the global fetch. In Node, it also turns off the check that names do not resolve to private addresses. */
   fetch?: typeof fetch

@@ -18,8 +18,8 @@ function audiencesOf(serviceDid: string): [string, ...string[]] {
 }
 
 /**
- * Returns the OAuth scope that the client needs: its device records, and sessions at this one server. With
- * `removeDevice`, signOut() also removes the device of an account that gets no session.
+ * Returns the OAuth scope with which the client can publish device keys, and sign in, export and erase the account at
+ * this one server. With `removeDevice`, signOut() also removes the device of a banned or disallowed account.
  */
 export function oauthScope(serviceDid: string, options?: { removeDevice?: boolean }): string {
   const [audience] = audiencesOf(serviceDid)

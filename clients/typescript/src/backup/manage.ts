@@ -25,8 +25,9 @@ export async function listBackups(me: Catbird, { cached = false }: { cached?: bo
 }
 
 /**
- * Creates a new backup for this device, which backUp() and watchBackup() fill. The device's earlier backup is deleted
- * once the new one is complete. With `shown`, `code` must equal `shown` or open one of the account's backups.
+ * Starts an empty backup, which backUp() and watchBackup() fill. Once complete, it replaces the device's earlier one.
+ * To check that the user has written the code down, pass the displayed code as `shown`: `code` must then equal it, or
+ * open one of the account's backups. Throws UploadsDisabled if the server accepts no backups.
  */
 export async function startBackup(me: Catbird, code: string, { shown = code }: { shown?: string } = {}): Promise<void> {
   if (!equal(secretOf(code), secretOf(shown)) && (await openedBy(me, code)).length === 0)
@@ -58,10 +59,7 @@ export async function create(me: Catbird, code: string): Promise<Own> {
   return own
 }
 
-/**
- * Marks the backup `id` for deletion. It is deleted once this device's backup is complete and no other device writes to
- * `id`. Ask the user first.
- */
+/** Deletes the backup `id` once this device's is complete and no other device writes to `id`. Ask the user first. */
 export function replaceBackup(me: Catbird, id: string): Promise<void> {
   return exclusive(me, BACKUP, async () => {
     const [own, view] = [await readOwn(me), await fetchBackup(me, id)]
@@ -80,7 +78,10 @@ export function replacing(own: Own, more: Revision[]): Own {
 /** After a conflict, the backup belongs to another clone of the store. */
 export const hasConflict = (own: Own) => own.error?.code === 'BackupConflict'
 
-/** Brings this device's backup up to date now. Returns false if it has none. */
+/**
+ * Updates this device's backup now, or returns false if it has none. BackupConflict means that a duplicate of this
+ * store has written to it: restore the backup, or start a new one.
+ */
 export const backUp = (me: Catbird, { signal }: { signal?: AbortSignal } = {}): Promise<boolean> =>
   abortable(
     update(me, () => true, signal),
@@ -131,8 +132,8 @@ async function write(me: Catbird, own: Own, signal?: AbortSignal): Promise<void>
 }
 
 /**
- * Deletes a backup. If it is this device's own, the device stops backing up. Another device's backup can be deleted
- * only after that device is removed.
+ * Deletes a backup. If it is this device's own, the device stops backing up. Another device writes its backup again, so
+ * remove that device first, as `staySignedIn` requires.
  */
 export function deleteBackup(me: Catbird, id: string): Promise<void> {
   return exclusive(me, BACKUP, async () => {

@@ -14,7 +14,7 @@ import type { RestoreSummary } from './types.js'
 
 type Read = (part: Part, use: Parameters<typeof readPart>[3]) => Promise<boolean>
 
-/** Adds the messages of those backups to the timelines. From then on, the code also opens this device's backup. */
+/** Imports the backups that the code opens, or throws WrongRecoveryCode. The code then opens this device's too. */
 export async function restoreBackups(me: Catbird, code: string, options: HistoryOptions = {}): Promise<RestoreSummary> {
   secretOf(code)
   const { signal, onProgress } = options

@@ -18,10 +18,7 @@ const statusOf = ({ completeAt, error, incomplete = [] }: Own): BackupStatus => 
   ...(incomplete.length > 0 && { incomplete }),
 })
 
-/**
- * Keeps this device's backup up to date, until the result is called or the client closes. `listener` receives the
- * status at first and after each change, or undefined while the device has no backup.
- */
+/** Updates this device's backup hourly, until you call the result. The status is undefined if there is no backup. */
 export function watchBackup(me: Catbird, listener?: (status: BackupStatus | undefined) => void): () => void {
   const controller = new AbortController()
   const { signal } = controller

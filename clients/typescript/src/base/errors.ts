@@ -1,4 +1,4 @@
-/** The errors that the client raises itself. Their comments are the table in docs/typescript.md. */
+/** The errors that the client raises itself. */
 export type ClientErrorCode =
   | 'ArchiveDamaged' // The archive is damaged or incomplete. Nothing was imported. Use another archive.
   | 'ArchiveTooNew' // A later version of this package has written the archive. Upgrade it.

@@ -64,7 +64,7 @@ export interface SearchResult {
   entry: MessageEntry
 }
 
-/** The events of a client, and the arguments of their listeners. */
+/** The events of a client, with the arguments of their listeners. For messages, use timeline() or handleMessages(). */
 export interface Events {
   /** The account has created a conversation or was added to one. See conversations() for the stored ones. */
   conversation: [conversation: Conversation]
@@ -80,8 +80,9 @@ export interface Events {
   gap: [conversation: Conversation, gap: Gap]
   /** A device of this account has read up to `seq`. */
   read: [conversation: Conversation, seq: number]
+  /** A member is typing. No event marks the end. */
   typing: [conversation: Conversation, did: string]
-  /** This account or a member of an accepted conversation has a new device, or a device has a new key. */
+  /** This account or a contact has a new device or key. Show it: anybody who can sign in can add one. */
   device: [device: NewDevice]
   /** A lookup that person() has started has found another handle, name or picture. */
   person: [person: Person]
@@ -94,11 +95,11 @@ export interface Events {
   online: [online: boolean]
   /** The user must sign in, or has done so. The client keeps its queued changes, and resumes once token() works. */
   signedOut: [signedOut: boolean]
-  /** With staySignedIn: the server says that this device was removed, or no longer does. The client stays open. */
+  /** `deviceRemoved` or `accountDeleted` has changed. The client stays open. */
   deviceRemoved: [removed: boolean]
   /** Background work has failed, or a message was dropped. The client continues. */
   error: [error: CatbirdError, conversation?: Conversation]
-  /** The client has stopped. The code is usually Closed, DeviceRemoved or StoreFailed. */
+  /** The client has stopped. The code is usually `Closed`, DeviceRemoved or StoreFailed. */
   close: [reason: CatbirdError]
 }
 
@@ -145,9 +146,9 @@ export class Catbird {
   }
 
   /**
-   * Opens the store and connects in the background. With an empty store it first registers the device,
-   * which then joins the account's conversations. Otherwise it also works offline.
-   * Throws TooManyDevices if the account has 10 others: see Catbird.listDevices and Catbird.removeDevice.
+   * Opens the store and connects in the background. With an empty store, it first registers the device, which then
+   * joins the account's conversations. Otherwise it also works offline. Throws StoreLocked, StoreFailed, StoreTooNew,
+   * or TooManyDevices if the account has 10 others.
    */
   static async open(options: Options): Promise<Catbird> {
     options = checkOptions(options)
@@ -167,14 +168,17 @@ export class Catbird {
     return withAccount(options, account => account.listDevices())
   }
 
-  /** Removes a device from the account, without opening or registering one. */
+  /** Removes a device from the account, without opening one. After IdentityUnavailable, call it again. */
   static removeDevice(options: AccountOptions, deviceId: string, how?: RemoveDeviceOptions): Promise<void> {
     return withAccount(options, account =>
       account.removeDevice(checkListedDeviceId(deviceId), { retire: checkRetire(how) }),
     )
   }
 
-  /** Like askToJoin, without opening a device. A private service admits the account if the link's creator may invite. */
+  /**
+   * Asks to join without opening a device, so the user must accept the resulting invitation. A private service admits
+   * the account if the link's creator may invite.
+   */
   static async askToJoin(options: AccountOptions, link: string): Promise<void> {
     const checked = checkJoinLink(link)
     await withAccount(options, async (_, api) => {
@@ -204,10 +208,7 @@ export class Catbird {
     return this.#removal !== undefined
   }
 
-  /**
-   * Whether the server says that the device was removed because the account was deleted. Ask the user before you erase
-   * anything.
-   */
+  /** Whether the server says that the account was deleted. Ask the user before you erase anything. */
   get accountDeleted(): boolean {
     return this.#removal === 'account'
   }
@@ -217,10 +218,7 @@ export class Catbird {
     return this.#online
   }
 
-  /**
-   * Replaces the connection at once, and then catches up. Call it when the app returns to the foreground or the network
-   * changes, because a broken connection otherwise goes unnoticed for a while. It does nothing on a closed client.
-   */
+  /** Reconnects at once, and catches up. Call it when the app returns to the foreground or the network changes. */
   reconnect(): void {
     this.#backend.call('reconnect').catch(() => undefined)
   }
@@ -230,39 +228,40 @@ export class Catbird {
     return [...this.#conversations.values()]
   }
 
-  /** Returns the conversations and invitations to show, the most recently active first. Call it again after `change`. */
+  /** Returns the chats and invitations to show, newest first. Call it again after `change` and `forgotten`. */
   inbox(): Conversation[] {
     return inboxOf(this.#conversations)
   }
 
   /**
-   * Returns inbox() once it has all conversations that the server has listed since open(). On a new device, inbox() is
-   * empty until then. Offline, it throws a temporary error.
+   * Returns inbox() once the server has listed the conversations, which a new device lacks at first. Names can arrive
+   * later. Throws TimedOut after 30 seconds without progress, or 10 offline.
    */
   async loadInbox(): Promise<Conversation[]> {
     await this.#backend.call('loadInbox')
     return this.inbox()
   }
 
-  /** Like loadInbox(), but also waits a few seconds for each conversation to read its log, so that names are current. */
+  /** Like loadInbox(), but also waits up to 10 seconds for what is new, so that names and members are current. */
   async catchUp(): Promise<void> {
     await this.loadInbox()
     await this.#backend.call('catchUp')
   }
 
   /**
-   * Yields what other accounts write in all accepted conversations, and continues after a restart. A message counts as
-   * handled when you ask for the next one, so the current message comes again after a crash, an exception or `break`.
+   * Yields what other accounts write in accepted conversations, each conversation in order. The first call on a store
+   * starts with what has arrived since open(), and later calls continue from a stored position. A message counts as
+   * handled when you ask for the next one, so the current one comes again after a crash, an exception or `break`. A
+   * second reader gets InvalidRequest, or waits if it is in another tab.
    */
   messages(options: NewMessageOptions = {}): AsyncGenerator<NewMessage, void> {
     return newMessages(this, this.#owner, this.#options.store.sharedName, options)
   }
 
   /**
-   * Calls `handler` for each message that messages() would yield. Conversations are handled concurrently, and the
-   * messages of each in order. A message counts as handled when its call has finished. A call that throws or takes too
-   * long causes an `error` event, and is repeated. Resolves when the client closes, or when the signal is aborted and
-   * the running calls have finished.
+   * Calls `handler` for each message that messages() would yield, from the same stored position. Conversations are
+   * handled concurrently, and the messages of each in order. A call that throws or takes too long is repeated. Resolves
+   * when the client closes, or when the signal is aborted and the running calls have finished.
    */
   async handleMessages(handler: MessageHandler, options: HandlerOptions = {}): Promise<void> {
     const host: Host = {
@@ -295,8 +294,8 @@ export class Catbird {
   }
 
   /**
-   * Creates a conversation with up to 99 other accounts. Each must have opened a client before.
-   * With a description, a picture, a policy or `history`, it is protected even if that leaves out older devices.
+   * Creates a conversation with up to 99 other accounts. Throws NoKeyPackages if one has never opened a client. With a
+   * description, a picture, a policy or `history`, it is protected even if that leaves out older devices.
    */
   async create({ members = [], policy, ...profile }: CreateOptions = {}): Promise<Conversation> {
     const id = randomId()
@@ -312,9 +311,10 @@ export class Catbird {
   }
 
   /**
-   * Returns the one conversation of this account and `did`, and creates or accepts it if necessary.
-   * If that account has left, it is invited again, unless it is blocked.
-   * A stored conversation is also returned offline.
+   * Returns the one conversation with that account, and creates or accepts it if necessary. It invites an account that
+   * has left again. Offline, it returns only a stored conversation. Throws NoKeyPackages if the account has no device
+   * or has blocked you, NotAuthorized if you have blocked it, and UnconfirmedMembers if the server names a group with a
+   * third account.
    */
   async direct(did: string): Promise<Conversation> {
     const id = await this.#order.run(this.#handles.toDids([did]), ([other]) => {
@@ -326,8 +326,9 @@ export class Catbird {
   }
 
   /**
-   * Asks the creator of an invitation link to let this account in. The answer is an ordinary invitation. It returns the
-   * id of the conversation if the account is in it already. Throws LinkNotFound, LinkFull or CreatorBlocked.
+   * Asks the creator of an invitation link for an invitation, which this device accepts by itself unless `protection`
+   * is `strict`. Returns the id of the conversation if the account is in it already. Throws LinkNotFound, LinkFull or
+   * CreatorBlocked.
    */
   async askToJoin(link: string): Promise<string | undefined> {
     return this.#backend.call('askToJoin', checkJoinLink(link))
@@ -366,24 +367,20 @@ export class Catbird {
 
   /**
    * Returns the stored handle, name and picture of an account, without waiting for the network. For this account and
-   * the members of accepted conversations, it also looks them up hourly, and emits `person` if they have changed.
-   * With `refresh`, it looks them up first.
+   * the confirmed members of accepted conversations, it also looks them up hourly, or at once with `refresh`.
    */
   async person(did: string, { refresh = false }: { refresh?: boolean } = {}): Promise<Person> {
     return this.#backend.call('person', checkDid(did, { fragment: true }), refresh)
   }
 
-  /**
-   * Looks up the name of any account, if the user's own PDS hosts it. Any other host would learn the user's address.
-   * Anybody can choose any name, so show the handle with it.
-   */
+  /** Looks up any account's name, if the user's PDS hosts it: another host would learn the user's IP address. */
   async strangerName(did: string): Promise<string | undefined> {
     return this.#backend.call('strangerName', checkDid(did))
   }
 
   /**
-   * Reports for up to 1,000 accounts whether they have a device that this account can invite.
-   * The keys of the result are the DIDs, and the handles and URLs as they were passed.
+   * Reports for up to 1,000 accounts, by DID and by handle as you passed it, whether they have a device to invite. It
+   * is false for an unknown handle, and for an account that has blocked you.
    */
   async canMessage(dids: string[]): Promise<Record<string, boolean>> {
     const names = new Map(checkList(dids).map(typed => [typed, this.#handles.parse(typed)]))
@@ -420,7 +417,7 @@ export class Catbird {
     return this.#backend.call('pushKey')
   }
 
-  /** Makes the server send this device's notifications to a subscription, which replaces any earlier one. */
+  /** Sends this device's notifications to a subscription, in place of any earlier one. Throws PushKeyChanged. */
   async subscribePush(subscription: PushSubscriptionData, options: PushOptions): Promise<void> {
     await this.#backend.call('subscribePush', checkSubscription(subscription, options))
   }
@@ -451,16 +448,14 @@ export class Catbird {
   }
 
   /**
-   * Removes a device from the account, and withdraws its key with Identity.unpublish. In each conversation,
-   * the next sender removes its keys. If the device was stolen, first end its PDS session. Otherwise set `retire`.
+   * Removes a device from the account, and withdraws its published key. If the device was stolen, first end its PDS
+   * session. Otherwise set `retire`. After IdentityUnavailable, the client keeps trying by itself.
    */
   async removeDevice(deviceId: string, how?: RemoveDeviceOptions): Promise<void> {
     await this.#backend.call('removeDevice', checkListedDeviceId(deviceId), checkRetire(how))
   }
 
-  /**
-   * Returns how long the server keeps new messages and files, or undefined if the server's release does not report it.
-   */
+  /** Returns how long the server keeps new messages and files. */
   retention(): Promise<Retention | undefined> {
     return this.#backend.call('retention')
   }
@@ -481,8 +476,8 @@ export class Catbird {
   }
 
   /**
-   * Erases the account at the server, withdraws the records of its devices and closes the client. This cannot be
-   * undone. The store stays: call signOut() to wipe it. After a failure, call it again.
+   * Erases the account at the server for good, withdraws its published keys and closes the client. Repeat it if it
+   * fails, and then call signOut() to wipe the store. Like the export, it works for a banned or inactive account.
    */
   async deleteAccount(): Promise<void> {
     await this.#windUp()
@@ -497,7 +492,7 @@ export class Catbird {
     return () => void this.#listeners.delete(entry)
   }
 
-  /** Disconnects and releases the store. Unsent changes reject with Closed, but continue after the next open(). */
+  /** Disconnects and releases the store. Unsent changes reject with `Closed`, but continue after the next open(). */
   async close(): Promise<void> {
     this.#stop(new CatbirdError('Closed', 'the client is closed'))
     const staging = this.#staging()
@@ -512,8 +507,9 @@ export class Catbird {
   }
 
   /**
-   * Removes this device, retires its key, closes the client in all tabs, and wipes the store. It also works on a
-   * closed client. Offline, it still wipes the store, and the device stays listed until another one removes it.
+   * Sends the queued deletions, and waits up to 5 seconds for other changes. It then removes this device, retires its
+   * key, closes the client in all tabs, and wipes the store. It also works on a closed client. Offline, the device
+   * stays listed until another one removes it.
    */
   async signOut(): Promise<void> {
     await this.#windUp()

@@ -6,10 +6,7 @@ import { deriveLinkKey } from '../protection/joinlink.js'
 import { checkJoinLink } from '../atproto/joinlink.js'
 import { getJson, XrpcError } from '../atproto/xrpc.js'
 
-/**
- * Asks the server about an invitation link, without an account. It returns undefined if the link has ended. The server
- * receives only the link's public key.
- */
+/** Asks the server about an invitation link, without an account or the link's secret. Undefined if it has ended. */
 export async function checkLink(
   link: string,
   { service, fetch }: Pick<Options, 'service' | 'fetch'>,

@@ -87,9 +87,9 @@ export interface Owner {
 }
 
 /**
- * An encrypted conversation. Changes are stored, and then sent in order, exactly once. Their promises
- * resolve when the server has stored them, so they stay pending while the device is offline.
- * Up to 100 changes can be queued.
+ * An encrypted conversation. A method that alters it for others, except accept(), is a *change*. The client stores a
+ * change, and sends it exactly once, in order, even after a crash. Its promise resolves when the server has stored it,
+ * so it stays pending while the device is offline. The class is exported only as a type.
  */
 export class Conversation {
   readonly #owner: Owner
@@ -118,10 +118,7 @@ export class Conversation {
     return this.#info
   }
 
-  /**
-   * Encrypts and sends a message. To repeat the call safely after a crash, pass an `id`: if one of
-   * the last 200 changes has the same id, the call returns that change's outcome.
-   */
+  /** Sends raw bytes, which leave no failed entry. `id` works as for post(). */
   async send(content: string | Uint8Array, options: WriteOptions & { id?: string } = {}): Promise<void> {
     this.#lastTyping = 0
     const id = checkChangeId(options.id ?? randomId())
@@ -130,9 +127,9 @@ export class Conversation {
   }
 
   /**
-   * Sends a typed message, and returns its id once the server has stored it. Until then, timelines show it as pending.
-   * If it cannot be sent, the call rejects, and the message stays as a failed entry. `id` works as for send(). Files
-   * are stored on the device first, and uploaded when the message is next to be sent.
+   * Sends a message, and returns its id. Until it is sent, timelines show it as pending. If it is refused, the call
+   * rejects, and the message stays as a failed entry. To repeat the call safely after a crash, pass your own `id`: if
+   * one of the last 200 changes has it, the call returns that change's outcome.
    */
   post(draft: string | Draft, options: WriteOptions & { id?: string } = {}): Promise<string> {
     return this.#post(draft, options)
@@ -181,10 +178,10 @@ export class Conversation {
   }
 
   /**
-   * Posts a message's content in the conversation `to`, and returns the new id. It first downloads the files that
-   * the device lacks, and sends nothing if one is gone. The options are those of post(). With `file`, the post has
-   * only the file at that index, and no text. It throws PictureUnreadable or VideoUnreadable for a file whose metadata
-   * cannot be removed. With `keepMetadata`, such a file is forwarded unchanged.
+   * Posts a message's latest text and its files in the conversation `to`, without naming the author, and returns the
+   * new id. With `file`, it posts only the file at that index. It sends nothing if a file is gone. Videos, and pictures
+   * without a preview, lose their metadata. If that fails, it throws PictureUnreadable or VideoUnreadable, unless you
+   * pass `keepMetadata`.
    */
   async forward(
     id: string,
@@ -216,7 +213,10 @@ export class Conversation {
     await this.#write(`${changeId}/0`, options, () => this.#act(action, changeId))
   }
 
-  /** Deletes one of your messages, or as an admin any message, from all devices and the server. It cannot be undone. */
+  /**
+   * Deletes your message, or as an admin any message, from the server and from every device that returns within a year.
+   * An unsent message is canceled. After you have left, you can still delete 100 of your own.
+   */
   async delete(id: string): Promise<void> {
     await this.#act({ kind: 'delete', target: checkMessageId(id) })
   }
@@ -226,18 +226,15 @@ export class Conversation {
     return this.#owner.call('messagesOf', this.id, await this.#owner.handles.toDid(did))
   }
 
-  /**
-   * Like delete(), for all that an account has written so far. For a member, that is the messages on this device. For a
-   * former member, it includes reactions, and messages that this device lacks.
-   */
+  /** Deletes a member's messages that this device has. For a former member, it deletes all, and their reactions. */
   deleteMessagesOf(did: string): Promise<void> {
     const dids = this.#owner.handles.toDids([did], 1)
     return this.#order.run(dids, ([found = '']) => this.#owner.call('purge', this.id, randomId(), found, false))
   }
 
   /**
-   * Returns the former members whose departure is in the timeline, the latest first. With `among`, it returns only
-   * those accounts, and asks the server about the ones that this device has not seen leave.
+   * Returns the former members that the timeline shows, the latest first. With `among`, it returns only those accounts,
+   * and if you may add members, asks the server about the ones that this device has not seen leave.
    */
   async departures(among?: string[]): Promise<Departure[]> {
     const dids = among && (await this.#owner.handles.toDids(among, MAX_HANDLES))
@@ -249,8 +246,8 @@ export class Conversation {
   }
 
   /**
-   * Returns the members who joined after a message and would receive an edit of it. Returns nobody if the message is
-   * shared with new members anyway.
+   * Returns the members who joined after a message, or nobody if the group shares it with them anyway. Warn the user
+   * before an edit: they receive the edited text, and only an honest app discards it.
    */
   async newcomers(id: string): Promise<string[]> {
     return this.#owner.call('newcomers', this.id, checkMessageId(id))
@@ -261,10 +258,7 @@ export class Conversation {
     return this.#owner.call('invitees', this.id)
   }
 
-  /**
-   * Makes the later messages of all members disappear after this many seconds. 0 turns that off. In a protected group,
-   * it throws NotAuthorized unless the account may change the profile.
-   */
+  /** Makes everybody's later messages disappear after this many seconds. 0 turns that off. See maySetTimer(). */
   async setTimer(seconds: number): Promise<void> {
     const timer = { seconds: checkTimer(seconds) }
     // The next post() takes its expiry from this call, without waiting for the outcome.
@@ -277,10 +271,12 @@ export class Conversation {
     }
   }
 
+  /** Adds a reaction to a message. */
   async react(id: string, emoji: string): Promise<void> {
     await this.#act({ kind: 'react', target: checkMessageId(id), emoji: checkEmoji(emoji) })
   }
 
+  /** Takes back a reaction. */
   async unreact(id: string, emoji: string): Promise<void> {
     await this.#act({ kind: 'unreact', target: checkMessageId(id), emoji: checkEmoji(emoji) })
   }
@@ -310,7 +306,7 @@ export class Conversation {
     await this.#act({ kind: 'vote', target: checkMessageId(id), option, chosen })
   }
 
-  /** Returns false if the device has joined after a poll, has missed anything since, or is behind. See totalsOf(). */
+  /** Returns false if the device may lack votes. For an open poll, it first waits up to 10 seconds to catch up. */
   async hasAllVotes(id: string): Promise<boolean> {
     return this.#owner.call('hasAllVotes', this.id, checkMessageId(id))
   }
@@ -326,8 +322,8 @@ export class Conversation {
   }
 
   /**
-   * Reads the latest votes, and closes one of your polls with an edit. The edit appends `heading`, and also the count
-   * if the device has all votes. An admin can also close a poll whose author has left.
+   * Closes your poll with an edit, which appends `heading`, and the count if the device has all votes. An admin can
+   * also close a poll whose author has left. A closed poll cannot be edited.
    */
   async closePoll(id: string, heading = ''): Promise<void> {
     await this.#act({ kind: 'close', target: checkMessageId(id), heading: checkText(heading) })
@@ -347,14 +343,15 @@ export class Conversation {
     return this.#owner.call('activePins', this.id)
   }
 
+  /** Unpins a message for everybody. */
   async unpin(id: string): Promise<void> {
     await this.#change({ kind: 'configure', profile: { unpin: [checkMessageId(id)] } })
   }
 
   /**
-   * Reveals a message to the operator of the service, with all its versions, and with proof where there is any.
-   * `text` is what the user has seen. It is sent only if the device has erased the message since.
-   * With `reaction`, it reveals that reaction to the message instead.
+   * Reveals a message to the operator, with its edits and files, or with `reaction` that reaction to it. `reason` has
+   * up to 2,000 characters. Pass the `text` that the user saw, which is sent if the message has since been erased. It
+   * needs the network. After InvalidReport, suggest that the user block the sender.
    */
   async report(
     id: string,
@@ -375,7 +372,7 @@ export class Conversation {
     await this.#act({ kind: 'discard', target: checkMessageId(id) })
   }
 
-  /** Returns what sendAgain() would do with these messages of yours, or with those that members may lack. */
+  /** In a group, returns the offer for these messages of yours, or for those that members may lack. */
   async offerAgain(ids?: string[]): Promise<CopyOffer> {
     return this.#owner.call('offerAgain', this.id, ids && checkMessageIds(ids))
   }
@@ -399,10 +396,8 @@ export class Conversation {
   }
 
   /**
-   * As an admin, shares the pins, the open polls and the newest messages with the devices of these members, by default
-   * the members in `info.toShareWith`. Other members can share only with those in `info.toShareWith`. The group must
-   * have `history` set, and the device must be online. add() and letIn() share automatically. Resolves to false if this
-   * device has nothing to share.
+   * Shares the history with accounts that are already members, by default those in `info.toShareWith`. Only an admin
+   * can name others. It needs the network, and resolves to false if this device has nothing to share.
    */
   async shareHistory(dids: string[] = this.#info.toShareWith ?? []): Promise<boolean> {
     if (!Array.isArray(dids)) throw new CatbirdError('InvalidRequest', 'shareHistory() needs a list of accounts')
@@ -488,8 +483,8 @@ export class Conversation {
   }
 
   /**
-   * Yields the first messages of a direct invitation, and again whenever they change. They are not verified, and the
-   * sender cannot tell that they were read. Once it is no longer an invitation, the last result is empty.
+   * Yields the first messages of a direct invitation whenever they change, and an empty list after your answer. The
+   * sender cannot tell. It polls every 3 seconds, so abort it when it is hidden.
    */
   preview({ signal }: { signal?: AbortSignal } = {}): AsyncGenerator<InvitationPreview, void> {
     const isOpen = () => {
@@ -512,7 +507,10 @@ export class Conversation {
     return discardUpload(this.#owner.gateway, file)
   }
 
-  /** Returns a file of a message from the device, or else fetches and keeps it. It never fetches a foreign URL. */
+  /**
+   * Returns a file from the device, or else fetches and keeps it. It tries eight times, and then throws a temporary
+   * error. Also expect UploadNotFound and FileDamaged.
+   */
   download(file: Attachment, options: TransferOptions = {}): Promise<Blob> {
     return download(this.#owner.gateway, file, options)
   }
@@ -541,8 +539,8 @@ export class Conversation {
   }
 
   /**
-   * Returns this device's invitation link to the app at `appUrl`. Its holders can ask to join, for 30 days. A new link
-   * takes the place of one that is off, or has less than a week left.
+   * Returns this device's invitation link to the app at `appUrl`, if you may add members. The link lasts 30 days, and a
+   * new one takes its place in its last week.
    */
   async link(appUrl: string): Promise<SharedLink> {
     checkAppUrl(appUrl)
@@ -562,9 +560,8 @@ export class Conversation {
   }
 
   /**
-   * Adds those of the accounts that have a valid request and were not members before. Returns the error of each account
-   * that cannot be added now, whose request keeps waiting. To include requests through other admins' links, pass `{
-   * all: true }` as the first argument.
+   * Adds those of the accounts that have asked, except former members. Returns the error of each account that cannot be
+   * added now, such as NotAuthorized. Pass `{ all: true }` first to include requests through other admins' links.
    */
   async letIn(...args: string[] | [options: { all?: boolean }, ...dids: string[]]): Promise<Map<string, CatbirdError>> {
     const options = args[0]?.constructor === Object ? (args[0] as { all?: boolean }) : undefined
@@ -587,10 +584,7 @@ export class Conversation {
     await this.#owner.call('refuse', this.id, await this.#owner.handles.toDid(did))
   }
 
-  /**
-   * For an invitation without a welcome, returns the inviter according to the server, and the group's name from the
-   * invitation link. Neither is verified.
-   */
+  /** For an invitation, returns the inviter that the server names, and the name in the link. Neither is verified. */
   async claims(): Promise<{ inviter?: string; name?: string }> {
     const { call } = this.#owner
     const [inviter, name] = await Promise.all([call('inviter', this.id), call('linkName', this.id)])
@@ -603,7 +597,10 @@ export class Conversation {
     return id === undefined ? undefined : this.#owner.conversation(id)
   }
 
-  /** Removes an account with all its devices. With `deleteMessages`, an admin also deletes all that it has written. */
+  /**
+   * Removes an account, ahead of queued messages and even in a broken group. With `deleteMessages`, an admin also
+   * deletes all that it has written, even what this device lacks.
+   */
   async remove(did: string, options?: { deleteMessages?: boolean }): Promise<void> {
     const deletes = options?.deleteMessages === true
     if (deletes && !this.#info.admins.includes(this.#owner.did))
@@ -622,7 +619,10 @@ export class Conversation {
     })
   }
 
-  /** Leaves with all devices of the account, or declines an invitation. Stored messages stay readable. */
+  /**
+   * Sends the queued messages, and leaves with all devices of the account. Stored messages stay readable. If no other
+   * admin has a device in use, an admin first appoints the member who wrote last.
+   */
   leave(): Promise<void> {
     return this.#change({ kind: 'leave' })
   }
@@ -639,6 +639,7 @@ export class Conversation {
     return this.#owner.call('archive', this.id, true)
   }
 
+  /** Clears `info.archived` on all devices of the account. */
   unarchive(): Promise<void> {
     return this.#owner.call('archive', this.id, false)
   }
@@ -648,7 +649,7 @@ export class Conversation {
     return this.#owner.call('mute', this.id, false)
   }
 
-  /** Accepts an invitation. */
+  /** Accepts an invitation, as post() and send() also do. Until then, other changes throw NotAccepted. */
   accept(): Promise<void> {
     return this.#owner.call('accept', this.id)
   }
@@ -661,12 +662,12 @@ export class Conversation {
     await this.#change({ kind: 'leave', ...(block && { block }) })
   }
 
-  /** Changes the name, description or picture of a protected conversation. */
+  /** Changes the profile of a protected conversation. */
   async setProfile(profile: ProfileChange): Promise<void> {
     await this.#change({ kind: 'configure', profile: checkProfile(profile) })
   }
 
-  /** Changes who may add, remove, or change the profile. */
+  /** As an admin, changes who may add, remove, or change the profile. */
   async setPolicy(policy: Partial<Policy>): Promise<void> {
     await this.#change({ kind: 'configure', policy: checkPolicy(policy) })
   }
@@ -696,8 +697,8 @@ export class Conversation {
   }
 
   /**
-   * Moves all members, except those in `without`, to a new group, and makes this one read-only.
-   * Throws ConvoReplaced if it is already replaced.
+   * As an admin, moves all members except `without` to a new conversation, the *successor*, and makes this one
+   * read-only. You become the successor's only admin. Throws ConvoReplaced if it is already replaced.
    */
   async replace({ without = [] }: { without?: string[] } = {}): Promise<Conversation> {
     if (!Array.isArray(without)) throw new CatbirdError('InvalidRequest', 'without must be a list of DIDs')
@@ -723,8 +724,9 @@ export class Conversation {
   }
 
   /**
-   * Marks the messages up to `seq` as read, by default all that this device has received. With `seenMentions`, only
-   * these ids leave `info.unreadMentions` on this device.
+   * Marks the messages up to `seq` as read, by default all. With `seenMentions`, only these ids leave
+   * `info.unreadMentions` on this device. Await it before close(). Offline, it throws, but `info.unread` drops, and the
+   * account's other devices follow after the next connect.
    */
   async markRead(seq?: number, { seenMentions }: { seenMentions?: string[] } = {}): Promise<void> {
     const seen = seenMentions && checkMessageIds(seenMentions)

@@ -24,7 +24,11 @@ const GRACE_ATTEMPTS = 5
 /** The longest delay of setTimeout, which fires at once for a larger value. */
 const MAX_TIMER_MS = 2 ** 31 - 1
 
-/** The signal is aborted when the call has reached its time limit, or the client stops. */
+/**
+ * The signal is aborted when the call has reached its time limit, or the client stops. After a restart, the handler is
+ * called again for each unfinished message and those handled ahead of it, so use `message.id` to do your own writes
+ * only once. The first reply() is sent once across all attempts, so apologize for a failure only if `isLastAttempt`.
+ */
 export type MessageHandler = (message: NewMessage & { isLastAttempt: boolean }, signal: AbortSignal) => unknown
 
 export type MemberHandler = (event: MemberEvent & { isLastAttempt: boolean }, signal: AbortSignal) => unknown
@@ -35,8 +39,8 @@ export interface HandlerOptions extends NewMessageOptions {
   /** How many calls run at a time, each for another conversation. Default: 8. */
   concurrency?: number
   /**
-   * How often a message is tried before it is skipped, even during an outage. By default, a message is skipped only if
-   * it has failed for about five minutes, and keeps failing after the handler has succeeded on a later one like it.
+   * Skips a message after this many attempts, even during an outage. Ten take about five minutes. `Infinity` skips
+   * none, and always keeps the order.
    */
   attempts?: number
   /** The time after which a call counts as failed. Default: 5 minutes. */

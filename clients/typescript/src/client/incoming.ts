@@ -11,22 +11,20 @@ import { watchMembers, type MemberEvent } from './members.js'
 import { toMessage } from './message.js'
 import { replier, type Client } from './reply.js'
 
+/** If the device already has an edit, `text` and `typed` are the latest. A later edit does not bring it again. */
 export interface NewMessage extends Message {
   /** The conversation in which it was sent, or its latest successor that this device has joined. */
   conversation: Conversation
   /** The conversation in which it was sent, and to which `index` and `seq` refer. */
   convoId: string
-  /**
-   * Posts an answer, and returns its id. If the message comes again, the same calls send nothing more.
-   * It follows a conversation that is replaced.
-   */
+  /** Posts an answer, and returns its id. If the message comes again, the same calls send nothing more. */
   reply: (draft: string | Draft) => Promise<string>
 }
 
 export interface NewMessageOptions {
-  /** Decides whether to accept an invitation. It is called again when `info` changes, or after it has thrown. */
+  /** Decides whether to accept an invitation. Check `info.invitedBy`, unless anybody may use your bot. */
   accept?: (invitation: Conversation) => boolean | Promise<boolean>
-  /** Also yields this account's messages, edits, deletions, reactions, receipts and erased messages. */
+  /** Also yields own and erased messages, edits, deletions, reactions, receipts and timers, with their first text. */
   all?: boolean
   /** Ends the stream once the current message is handled. */
   signal?: AbortSignal

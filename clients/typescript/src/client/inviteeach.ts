@@ -3,8 +3,8 @@ import { inBatches, MAX_ADDED, splitBatch } from '../model/batches.js'
 import { checkCount } from '../model/input.js'
 
 /**
- * Calls `invite` with up to `batchSize` DIDs at a time, and repeats a failed call without the accounts that made it
- * fail. Returns the error of each account that was left out. Throws if an error concerns no single account.
+ * Calls `invite`, such as `batch => chat.add(...batch)`, with 50 DIDs at a time, and repeats a failed call without the
+ * accounts that made it fail. Returns their errors. Throws if an error concerns no single account.
  */
 export async function inviteEach(
   dids: string[],

@@ -7,6 +7,11 @@ import type { Client } from './reply.js'
 /** How often the device checks whose members are due for a review. Only a conversation that is due causes a request. */
 const REVIEW_MS = 1000
 
+/**
+ * Another account has joined or left. There is none for a declined invitation, an unconfirmed member, or those who were
+ * there before the first call with `onMember`. An acceptance can take 30 seconds to show, and longer with many open
+ * invitations. Check `conversation.info.members` before you greet somebody who may have left again.
+ */
 export interface MemberEvent {
   /** `joined` follows the account's acceptance. `left` also covers a removal. */
   kind: 'joined' | 'left'

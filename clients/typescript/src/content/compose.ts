@@ -33,13 +33,13 @@ export interface Draft<File = Blob | NewFile | Attachment> {
   replyTo?: string
   /** Up to 32 files, or results of upload() in the same conversation. */
   files?: File[]
-  /** The seconds after which the message disappears, counted from when the server receives it. */
+  /** The seconds until the message disappears, by the server's clock, and at most `info.timer`. */
   expiresIn?: number
   /** Marks it as a copy of another message, as forward() does. */
   forwarded?: boolean
   /** Content of the app's own type. It needs `text`, which is shown where the type is unknown. */
   custom?: Custom
-  /** Up to 20 DIDs to call on, which the server learns. The text should have the `@handle` of each. */
+  /** Up to 20 DIDs, which the server learns. The text needs the `@handle` of each, also after an edit. */
   mentions?: string[]
 }
 

@@ -4,8 +4,8 @@ import { toUtf8 } from '../base/bytes.js'
 /** The reactions that choose an option. Only their sender can take them back. */
 export const CHOICES = [...Array.from('123456789', digit => `${digit}\ufe0f\u20e3`), '🔟']
 
-/** Keyboards differ in whether they add a variation selector. */
-export const emojiKey = (emoji: string) => emoji.replaceAll('\ufe0f', '').normalize()
+/** Returns the form in which to compare emoji. Keyboards differ in whether they add a variation selector. */
+export const emojiKey = (emoji: string): string => emoji.replaceAll('\ufe0f', '').normalize()
 
 export const isChoice = (emoji = '') => CHOICES.some(other => emojiKey(other) === emojiKey(emoji))
 

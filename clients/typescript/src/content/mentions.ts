@@ -6,6 +6,7 @@ import type { MessageContent } from '../model/types.js'
 import type { Content } from './mimi.js'
 
 const EXTENSION = 'blue.catbird.mentions'
+/** The number of mentions in one message. */
 export const MAX_MENTIONS = 20
 /** It is no part of an email address or a path. A handle is read to its end, so @bob.test.evil is not @bob.test. */
 const HANDLE = /(?<![a-z\d/@=])[@＠]([a-z\d](?:[a-z\d]|-{1,9}(?=[a-z\d])|\.(?=[a-z\d])){0,253})/gi

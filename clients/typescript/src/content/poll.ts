@@ -9,7 +9,9 @@ import type { Composer, Kind, Step, Thread, Version } from './kind.js'
 import { byArrival, inOrder, type Logged } from './order.js'
 
 const TYPE = 'blue.catbird.poll'
-export const MAX_POLL_OPTIONS = CHOICES.length
+/** The number of options in a poll: ten. */
+export const MAX_POLL_OPTIONS: number = CHOICES.length
+/** The number of characters in a question or an option. */
 export const MAX_POLL_LINE = 300
 
 export interface NewPoll {
@@ -69,7 +71,7 @@ export function newPoll(poll: NewPoll): { text: string; custom: Custom } {
 
 const isEdited = ({ edited, kind }: Shown) => edited === true || kind === 'edit'
 
-/** Returns undefined unless an entry is an open poll. Any edit closes a poll, because it could change the options. */
+/** Returns the poll of a MessageEntry while it is open. Any edit closes it, because it could change the options. */
 export function readPoll(shown: Shown): Poll | undefined {
   const { text, custom, poll, reactions = [] } = shown
   if (custom?.type !== TYPE || isEdited(shown)) return undefined
@@ -132,7 +134,7 @@ function fold(poll: Poll, { closing: edit, members, ...votes }: Thread): Poll {
   return closing ? { ...poll, closed: { ...stated, late: [...late], ...(edit.by && { by: edit.by }) } } : poll
 }
 
-/** Returns the one count to show, if there is any. `hasAllVotes` is the result of Conversation.hasAllVotes(). */
+/** Returns the numbers to show, if there are any: the device's own count if `hasAllVotes`, or else the author's. */
 export function totalsOf(poll: Poll, hasAllVotes: boolean): { totals: number[]; byAuthor: boolean } | undefined {
   const { totals, unverifiable } = poll.closed ?? {}
   if (hasAllVotes && !unverifiable) return { totals: poll.options.map(({ voters }) => voters.length), byAuthor: false }

@@ -29,8 +29,8 @@ const decoder = new Slots(1)
 export type PreparedFile = NewFile & { data: Blob }
 
 /**
- * Returns a picture upright, scaled down, without its metadata and its name, and with its dimensions and a preview.
- * An animation keeps its frames and its size. Throws PictureUnreadable if the browser cannot decode the file.
+ * Returns a picture upright, scaled to at most 4 megapixels, without its metadata and its name, and with a preview. An
+ * animation keeps its frames and its size. Throws PictureUnreadable if the browser cannot decode the file.
  */
 export function preparePicture(file: Blob): Promise<PreparedFile> {
   return decoding(file, async () => {
@@ -51,12 +51,12 @@ export function preparePicture(file: Blob): Promise<PreparedFile> {
   })
 }
 
-/** Returns the middle square of a picture for setProfile(), without metadata. Throws PictureUnreadable. */
+/** Returns the middle square for setProfile(), up to 256 pixels wide, without metadata. Throws PictureUnreadable. */
 export function prepareGroupPicture(file: Blob): Promise<Picture> {
   return prepareSquare(file, GROUP_SIDE, MAX_PICTURE_BYTES)
 }
 
-/** Like prepareGroupPicture(), for setPublicProfile(). Other apps show that picture large. */
+/** Like prepareGroupPicture(), but up to 1,000 pixels wide, for setPublicProfile(). */
 export function prepareProfilePicture(file: Blob): Promise<Picture> {
   return prepareSquare(file, PROFILE_SIDE, MAX_PORTRAIT_BYTES)
 }

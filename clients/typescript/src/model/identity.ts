@@ -20,9 +20,9 @@ export class HostPaused extends Error {
  */
 export interface Identity {
   /**
-   * Reports whether the key belongs to the device. The client asks again daily, and when the
-   * account's devices change. Throw if the key cannot be checked now: the client holds the device's messages
-   * and tries again. A call that takes more than 30 seconds counts as failed.
+   * Reports whether the key belongs to the device. The client asks again daily, and when the account's devices change.
+   * Throw if the key cannot be checked within 30 seconds: the client holds the device's messages and tries again. If
+   * you wrap another identity, make your own checks first, because its markRetired() cannot be undone.
    */
   verify(device: DeviceKey, store: IdentityLookup): Promise<boolean>
   /** Publishes the key of this device before its first use, and again whenever verify rejects that key. */

@@ -9,12 +9,9 @@ export interface PushSubscriptionData {
 export interface PushOptions {
   /** The result of pushKey() for which the subscription was made. */
   serverKey: string
-  /** The page that a click opens if the browser shows the notification by itself. `{convoId}` in it is replaced. */
+  /** The page that a click opens if the browser shows the push by itself, in 256 bytes. `{convoId}` is replaced. */
   url?: string
-  /**
-   * Asks for pushes that carry their message, and for pushes about deletions. The value is the size of each push in
-   * bytes, from 1,024 to 4,096. Browsers accept 4,096.
-   */
+  /** Asks for pushes of this size, 1,024 to 4,096 bytes, which carry their message and also report deletions. */
   maxSize?: number
 }
 

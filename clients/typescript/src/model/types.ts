@@ -8,8 +8,9 @@ import type { PushSubscriptionData } from './push.js'
 export interface Options {
   /** The URL of the server or its load balancer. */
   service: string
+  /** The account. A handle does not work here, because it cannot be resolved offline. */
   did: string
-  /** Names this installation within the account: 1 to 64 URL-safe characters. */
+  /** Names this installation within the account: 1 to 64 letters, digits, `_`, `.`, `~` or `-`. */
   deviceId: string
   /** Up to 64 characters, such as browserName(). Only the server and the account's own devices see it. */
   deviceName?: string
@@ -19,30 +20,26 @@ export interface Options {
    */
   token(lxm: string): Promise<string>
   /**
-   * Lets the device start sessions with its own key, so that it needs token() only at first, and to remove another
-   * device. If it is removed, the client stays open for reading. Default: false.
+   * The device signs in with its own key, and so outlasts the PDS session. Removing another device, exporting and
+   * erasing then throw SignedOut until the user signs in. A removed device stays open for reading. It needs an identity
+   * that publishes device records, and with openWithAgent a `handleResolver`. Default: false.
    */
   staySignedIn?: boolean
+  /** Holds the keys and messages of this device. */
   store: Store
-  /** An AES-GCM key, or 32 random bytes, that encrypts all values in the store. */
+  /** An AES-GCM CryptoKey, or 32 random bytes, that encrypts the store. Pass the same one every time. */
   storeKey?: Key | Uint8Array
-  /**
-   * A second store, in which readPush and its siblings keep their session and the handles of senders. Without it, each
-   * call signs in. Pass it to Catbird.open too, so that signOut() erases it.
-   */
+  /** A second store, which makes notifications faster. Pass it to Catbird.open too, so that signOut() erases it. */
   pushStore?: Store
+  /** Checks that a device belongs to its account, usually repositoryIdentity(). */
   identity: Identity
   /** Default: tsMls(). */
   engine?: Engine
+  /** Replaces the global `fetch`. */
   fetch?: typeof fetch
-  /**
-   * - `off`: creates only plain conversations, and upgrades none.
-   * - `preferred`: protects a conversation if all its devices support that.
-   * - `required` (default): also refuses to create or send to a plain one.
-   * - `strict`: also takes no member without proof, unless the user accepts a pending invitation or approves it.
-   */
+  /** Default: `required`, because a server can add readers to a plain conversation. */
   protection?: Protection
-  /** Accepts a group whose inviter and members are all in one accepted group, also in readPush. Default: false. */
+  /** Accepts a group whose inviter and members are all in one accepted group. Pass it to readPush too. */
   acceptSubgroups?: boolean
   /** Whether markRead() also tells the other members which messages were read. Default: false. */
   readReceipts?: boolean
@@ -51,20 +48,30 @@ export interface Options {
   /** The bytes that all those files may take. Further ones are left to download(). Default: 2 GiB. */
   fetchFilesTotal?: number
   /**
-   * Returns the current Web Push subscription for the server's key; see subscribeInBrowser. After subscribePush(), the
-   * client calls it on each connect, so that a new key or an expired subscription does not end the notifications.
-   * `ended` is an endpoint that the push service no longer accepts, and that must be replaced.
+   * Returns the current Web Push subscription within 30 seconds; see subscribeInBrowser. A subscribed device calls it
+   * after each connect, so that a new server key or an expired subscription does not end the notifications. `ended` is
+   * an endpoint that no longer works, and must be replaced.
    */
   renewPush?: (serverKey: string, ended?: string) => Promise<PushSubscriptionData>
   /** @internal Whether `fetch` is only the default. Uploads can then use XMLHttpRequest, which reports their progress. */
   usesDefaultFetch?: boolean
 }
 
+/**
+ * - `off`: creates only plain conversations, but takes part in protected ones.
+ * - `preferred`: protects a conversation if all its devices support that, and also writes in plain ones.
+ * - `required`: creates only protected ones. In a plain one, sending and adding throw NotProtected.
+ * - `strict`: also leaves an invitation's members unconfirmed, unless another of your devices has verified them, or you
+ *   call direct(), or accept() once this device has the group's keys.
+ */
 export type Protection = 'off' | 'preferred' | 'required' | 'strict'
 
 export type Permission = 'members' | 'admins'
 
-/** Who may add accounts, remove accounts, and change the profile. */
+/**
+ * Who may add and remove accounts, and change the profile. In a new group, members add, and admins do the rest, unless
+ * the server has `REMOVE_POLICY=member`, with which members also remove. Only an admin removes an admin.
+ */
 export interface Policy {
   add: Permission
   remove: Permission
@@ -98,18 +105,21 @@ export interface CreateOptions extends Partial<Profile> {
   history?: boolean
 }
 
-/** What a protected conversation grants, without proof that its members have decided so. */
+/** The members and rights that a group has, although this device did not see a member grant them. */
 export interface Unconfirmed {
+  /** While one of these has a device in the group, this device sends nothing. */
   members: string[]
+  /** The device ignores their role. */
   admins: string[]
   /** The actions that are open to all members. */
   permissions: (keyof Policy)[]
 }
 
-/** The options that are needed to manage an account's devices without opening one. */
+/** Enough to manage an account without opening a device. Without `identity`, a removed key stays published. */
 export type AccountOptions = Pick<Options, 'service' | 'did' | 'token' | 'fetch'> & Partial<Pick<Options, 'identity'>>
 
 export interface DeviceInfo {
+  /** Empty if the device's app has given none. */
   deviceId: string
   /** Its `deviceName`, which any device of the account can choose. */
   name?: string
@@ -170,7 +180,7 @@ export interface MessageContent {
   mentions?: string[]
 }
 
-/** What a typed message is. Nothing here proves that its sender may edit or delete the target. */
+/** What a typed message is. Its sender may have had no right to send it: entry() and `info.timer` show the effect. */
 export interface Typed extends Omit<MessageContent, 'text'> {
   kind: 'message' | 'edit' | 'deletion' | 'reaction' | 'receipt' | 'timer' | 'unknown'
   /** The id of the message that it edits, deletes or reacts to. A deletion also takes back a reaction. */
@@ -185,15 +195,15 @@ export interface Typed extends Omit<MessageContent, 'text'> {
 
 /** Content of an app's own type. Other apps, previews and the search use the message's text instead. */
 export interface Custom {
-  /** A name under a domain of yours, in reverse order, such as com.example.poll. */
+  /** A name under a domain of yours, in reverse order, such as `com.example.poll`. Up to 100 characters. */
   type: string
-  /** Anything that JSON can hold, up to 64 KiB. Any member can send any value, so check it. */
+  /** JSON of up to 64 KiB and 32 levels. Any member can send any value, so check it. */
   value: unknown
 }
 
 /** How a picture or a video looks. It is part of the message, so an app can show it without the file. */
 export interface Appearance {
-  /** In pixels, as it is shown. The sender states both or neither, and the file may differ. */
+  /** In pixels, up to 65,535, and only with `height`. The sender can lie, so limit the room that you reserve. */
   width?: number
   height?: number
   /** A still picture of at most 1,024 by 1,024 pixels. It needs the dimensions. */
@@ -206,9 +216,9 @@ export interface Attachment extends Appearance {
   url: string
   /** A name under which the file can be saved: without directories and control characters. It may be empty. */
   name: string
-  /** The media type that the sender has stated. */
+  /** The sender's media type. A downloaded Blob has `application/octet-stream` if the type could run scripts. */
   type: string
-  /** The size of the plaintext in bytes. */
+  /** In bytes. download() never fetches more. */
   size: number
   description: string
   key: Uint8Array
@@ -217,7 +227,7 @@ export interface Attachment extends Appearance {
   sha256: Uint8Array
 }
 
-/** A file for post(), with what a Blob cannot say. */
+/** A file for post(), with what a Blob cannot say. Each of its texts has up to 4,096 characters. */
 export interface NewFile extends Appearance {
   data: Blob | Uint8Array
   /** Default: the name of a File. */
@@ -241,7 +251,7 @@ export interface FileUsage {
   bytes: number
 }
 
-/** Messages that this device cannot show. */
+/** Messages that this device cannot show. An imported archive can fill a gap. */
 export interface Gap {
   /**
    * Why the messages are missing.
@@ -295,10 +305,7 @@ export interface ConversationInfo extends Profile {
   announce?: true
   /** Set if new members can read earlier messages. Whoever adds a member then shares them. */
   history?: true
-  /**
-   * The members who may lack messages that this device can share, if this account is an admin or has added them. See
-   * `shareHistory()`.
-   */
+  /** The members who may lack messages that you can share as an admin or as their inviter. See shareHistory(). */
   toShareWith?: string[]
   /** The seconds after which new messages disappear. A change of this device counts as soon as it is queued. */
   timer?: number
@@ -355,10 +362,7 @@ export interface ConversationInfo extends Profile {
   lastMessage?: LastMessage
   /** The number of messages from other accounts that no device of this account has read, without edits and reactions. */
   unread: number
-  /**
-   * The ids of the last 20 messages that mention this account and have yet to be seen, oldest first. An edit can add a
-   * message that was read.
-   */
+  /** The ids of the last 20 unseen messages that mention this account, oldest first. An edit can add a read one. */
   unreadMentions?: string[]
   /** When the newest message was sent, or the account has joined. */
   activeAt: string
@@ -371,7 +375,7 @@ export type FileKind = 'image' | 'video' | 'audio'
 
 /** A summary of a message. It contains no generated text, so that an app can show it in any language. */
 export interface MessageSummary {
-  /** The start of the text. */
+  /** The first 500 characters. */
   text: string
   /** The number of files. */
   files: number
@@ -391,14 +395,11 @@ export interface LastMessage extends MessageSummary {
   firstSentAt?: string
 }
 
-/** The account's messages that members' new devices may lack: up to 20 in a group. Show it before `sendAgain()`. */
+/** In a group, up to 20 of your messages from the last 14 days that members' new devices may lack. */
 export interface CopyOffer {
   /** The ids of the messages that `sendAgain()` can send, oldest first. Nobody has joined since they were sent. */
   ids: string[]
-  /**
-   * The ids of the messages that can only be posted as new ones: somebody has joined since, or they are imported, too
-   * old, or have ten copies. No poll is among them.
-   */
+  /** Those that only postAnew() can repeat, for example because somebody has joined since. None is a poll. */
   anew: string[]
   /** The members whose new devices may lack one of these messages. */
   mayLack: string[]
@@ -408,8 +409,8 @@ export interface CopyOffer {
 
 export interface RemoveDeviceOptions {
   /**
-   * Keeps valid what the device has signed, so that members who are offline still get its messages. Set it unless the
-   * device was stolen. Default: false.
+   * Keeps valid what the device has signed, so that offline members still get its messages, and its invitation links
+   * keep working. Set it unless the device was lost or stolen. If you learn of that later, remove it again without.
    */
   retire?: boolean
 }

@@ -41,7 +41,7 @@ export const may = (
   { admins, policy = PLAIN }: { admins: string[]; policy?: Policy },
   did: string,
   action: keyof Policy,
-) => policy[action] === 'members' || admins.includes(did)
+): boolean => policy[action] === 'members' || admins.includes(did)
 
 // DIDs are ASCII, so the default order is that of their bytes.
 export const encodeAccounts = (dids: string[]) => vector(concat([...dids].sort().map(did => vector(toUtf8(did)))))

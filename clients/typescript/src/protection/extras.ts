@@ -5,6 +5,7 @@ import { decodeCbor, encodeCbor } from '../content/cbor.js'
 import type { ExtrasChange } from '../model/changes.js'
 import type { ConversationInfo } from '../model/types.js'
 
+/** The number of pinned messages in a conversation. */
 export const MAX_PINS = 5
 const MAX_BYTES = 1024
 const ID_BYTES = 32
@@ -75,7 +76,10 @@ export const sharesHistory = ({ history, directWith }: ConversationInfo): boolea
 
 export const notSharing = () => new CatbirdError('NotAuthorized', 'the group does not share its history')
 
-/** Reports whether post() and send() take the account's messages. Everybody may react and vote. */
+/**
+ * False for non-admins while `announce` is set and only admins may change the profile. Posting then throws
+ * NotAuthorized, but reacting and voting work. Only the sender's client applies this rule.
+ */
 export const mayPost = (info: ConversationInfo, did: string): boolean =>
   whoPosts(info) === 'members' || info.admins.includes(did)
 

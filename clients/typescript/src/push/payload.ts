@@ -94,10 +94,7 @@ function decode(payload: unknown): unknown {
   }
 }
 
-/**
- * Reads the decrypted payload of a Web Push: its text, its bytes, its JSON, or the `data` of its notification.
- * It returns undefined for anything else.
- */
+/** Reads a Web Push's payload or its `data`, as text, bytes or parsed JSON. Returns undefined for anything else. */
 export function parsePush(payload: unknown): Push | undefined {
   const outer = fieldsOf(decode(payload))
   const fields = fieldsOf(fieldsOf(outer.notification).data ?? outer)

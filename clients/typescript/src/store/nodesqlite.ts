@@ -12,7 +12,7 @@ interface Statement {
 
 type Library = new (path: string) => { prepare(sql: string): Statement; close(): unknown }
 
-/** Returns a driver for sqliteStore. `Database` is the class of a library such as better-sqlite3. Default: node:sqlite. */
+/** Returns a driver for `node:sqlite`, or for a class such as better-sqlite3's. Only their owner can read its files. */
 export function nodeSqlite(Database?: Library): SqliteDriver {
   return async path => {
     const Connection: Library = Database ?? process.getBuiltinModule('node:sqlite').DatabaseSync

@@ -5,7 +5,7 @@ import { withCommit, type Commit } from './journal.js'
 import type { OpenStore, Store } from './store.js'
 
 export interface SqliteConnection {
-  /** Runs one statement, and returns its rows as objects. A blob is a Uint8Array or an ArrayBuffer. */
+  /** Runs one statement, and returns rows as objects, with blobs as bytes. Errors must have SQLite's message. */
   query(sql: string, parameters: (string | Uint8Array)[]): unknown[] | Promise<unknown[]>
   close(): unknown
 }

@@ -9,7 +9,7 @@ import { commitTo, isFasterTogether, replayJournal, withCommit } from './journal
 export interface Store {
   /** Set if browser tabs share the store. Tabs with the same name elect one that opens it. */
   readonly sharedName?: string
-  /** Set if open() makes every later call on an earlier OpenStore fail with StoreLocked. A tab can then replace a frozen one. */
+  /** Set if open() makes an earlier OpenStore throw StoreLocked, so a frozen tab is replaced. Needs openReadOnly. */
   readonly preempts?: boolean
   /** Opens the store for exclusive use, or throws StoreLocked. */
   open(): Promise<OpenStore>
@@ -20,11 +20,12 @@ export interface Store {
 }
 
 export interface OpenStore {
+  /** Up to 16 calls run at once, or 128 with `commit`. */
   get(key: string): Promise<Uint8Array | undefined>
-  /** Replaces the value atomically, and resolves when it is durable. */
+  /** Replaces the value atomically. Resolve only once it is durable: after a lost write, a key can be reused. */
   set(key: string, value: Uint8Array): Promise<void>
   delete(key: string): Promise<void>
-  /** Applies all writes or none, and resolves when they are durable. Without it, the client keeps a journal. */
+  /** Applies all writes or none, durably. `undefined` deletes. Without it, the client keeps a slower journal. */
   commit?(writes: [key: string, value: Uint8Array | undefined][]): Promise<void>
   /**
    * Reads ahead the values whose keys start with `prefix`, because get() is about to ask for all of them.

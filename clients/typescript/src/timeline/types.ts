@@ -12,25 +12,27 @@ import type { Stamped } from '../protection/notice.js'
 export type { MemberChange }
 
 /**
- * A message with its edits, reactions and receipts applied. If it has a state, such as `poll`, show that instead of the
+ * A message with its edits, reactions and receipts applied. It can also have `poll`, a `Poll`: show that instead of the
  * text, and instead of the reactions that are its votes.
  */
 export interface MessageEntry extends MessageContent, States {
   kind: 'message'
   /** Identifies the entry in a list. It stays the same when a pending message is sent. */
   key: string
-  /** The id changes when the files of a pending message have been uploaded. Calls still accept the earlier id. */
+  /** It changes when a pending message is edited, or its files are uploaded. Calls still accept the earlier id. */
   id: string
   /** The conversation in which it was sent. That can be a predecessor of the timeline's conversation. */
   convoId: string
   /** When the server received the message. Until then, when it was written. */
   at: string
+  /** Its place in the log, for markRead(). 0 for a shared message. */
   seq?: number
   sender: string
   /** The device that sent the latest version. It is missing while that version is unsent, and after a deletion. */
   deviceId?: string
   /** Whether this account has sent it, from any device. */
   own: boolean
+  /** Unsent messages come last, and survive a restart. */
   status: 'pending' | 'sent' | 'failed'
   error?: { code: string; message: string }
   /** A change from this device that the entry already shows, but that is not sent yet. A vote is a reaction. */
@@ -53,6 +55,7 @@ export interface MessageEntry extends MessageContent, States {
    */
   replyTo?: { id: string; sender?: string } & Partial<MessageSummary>
   edited: boolean
+  /** A deleted message keeps an empty entry. An expired one has none. */
   deleted: boolean
   /** Whether the content is malformed or of a type that this client cannot show. */
   unsupported: boolean
@@ -62,6 +65,7 @@ export interface MessageEntry extends MessageContent, States {
   readBy: string[]
 }
 
+/** A line of a chat window. `key` identifies it in a list. Ignore the kinds that you do not know. */
 export type TimelineEntry =
   | MessageEntry
   | (MemberChange & { key: string; at: string })
@@ -76,7 +80,7 @@ export type TimelineEntry =
 /** `did` is no longer a member. `by` is the remover, or `did` if the member left, or missing if that is unknown. */
 export type Departure = Pick<MemberChange, 'did' | 'by'>
 
-/** A window of a conversation's entries that keeps itself up to date. */
+/** A window of entries that keeps itself up to date until close(). It includes imported messages and predecessors. */
 export interface Timeline {
   /** Oldest first. Each change makes a new array, in which unchanged entries keep their identity. */
   readonly entries: readonly TimelineEntry[]
@@ -93,7 +97,7 @@ export interface Timeline {
 export interface TimelineOptions {
   /** The number of entries to start with, and to load at a time. Default: 50. */
   limit?: number
-  /** The size of the window. Beyond it, entries at the other end are dropped. Default: 500. */
+  /** The size of the window, up to 10,000. Beyond it, entries at the other end are dropped. Default: 500. */
   max?: number
   /** The id of a message to start at, instead of the end. It is ignored if the device lacks that message. */
   around?: string
