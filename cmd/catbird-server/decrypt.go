@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -10,9 +9,11 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 
 	"filippo.io/age"
 
+	"catbird/internal/textfile"
 	"catbird/server"
 )
 
@@ -56,17 +57,17 @@ func (c *restoreCmd) decrypt(ctx context.Context) (plain string, remove func(), 
 	return plain, func() { _ = os.Remove(plain) }, nil
 }
 
-// readKey accepts a file that an editor or a password manager has indented, or given a byte order mark.
+// readKey accepts a file that an editor or a password manager has indented.
 func (c *restoreCmd) readKey() ([]age.Identity, error) {
 	if c.Key == "" {
 		return nil, fmt.Errorf("%s is encrypted: name the file with its secret key in --key", c.File)
 	}
-	text, err := os.ReadFile(c.Key)
+	text, err := textfile.Read(c.Key)
 	if err != nil { // without the name, which may be the key itself
 		return nil, fmt.Errorf("--key: must name the file that has the secret key: %w", errors.Unwrap(err))
 	}
-	keys := secretKey.FindAll(text, -1)
-	identities, err := age.ParseIdentities(bytes.NewReader(bytes.Join(keys, []byte("\n"))))
+	keys := secretKey.FindAllString(text, -1)
+	identities, err := age.ParseIdentities(strings.NewReader(strings.Join(keys, "\n")))
 	if err != nil {
 		return nil, fmt.Errorf("--key: %s has no complete secret key of the form AGE-SECRET-KEY-1…", c.Key)
 	}

@@ -3,12 +3,11 @@ package main
 import (
 	"context"
 	"errors"
-	"io"
-	"os"
 	"strings"
 	"unicode/utf8"
 
 	"catbird/internal/printable"
+	"catbird/internal/textfile"
 )
 
 type apiCmd struct {
@@ -18,16 +17,18 @@ type apiCmd struct {
 }
 
 // Run sends the request and prints the response.
-func (c *apiCmd) Run(ctx context.Context, t *tool) error {
-	var body io.Reader = strings.NewReader(c.Data)
-	if c.Data == "-" {
-		body = os.Stdin
+func (c *apiCmd) Run(ctx context.Context, t *tool) (err error) {
+	body := c.Data
+	if body == "-" {
+		if body, err = textfile.Read("-"); err != nil {
+			return err
+		}
 	}
 	node, err := t.connect(ctx, t.timeoutOr(requestTimeout))
 	if err != nil {
 		return err
 	}
-	data, err := node.Request(ctx, strings.ToUpper(c.Method), c.Path, body)
+	data, err := node.Request(ctx, strings.ToUpper(c.Method), c.Path, strings.NewReader(body))
 	if err != nil {
 		return err
 	}

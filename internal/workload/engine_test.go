@@ -194,7 +194,7 @@ func TestLoadWithTokensFromFile(t *testing.T) {
 		}
 		file.WriteString(strings.Replace(tok, "\n", "", 1) + "\n\n# a comment\n")
 	}
-	tokens, err := workload.ReadTokens(strings.NewReader(file.String()))
+	tokens, err := workload.ReadTokens(file.String())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -35,7 +35,7 @@ func TestFollowEvents(t *testing.T) {
 	if text := <-got; text != "one" {
 		t.Errorf("got event %q, want one", text)
 	}
-	write(`"text":"two"}` + "\nnonsense\n\n" + strings.Repeat("x", 2*maxLine) + "\n" + `{"text":"no time"}` + "\n" + `{"time":"2026-01-02T03:04:05Z","text":"three"}` + "\n")
+	write(`"text":"two"}` + "\nnonsense\n\n" + strings.Repeat("x", 1<<17) + "\n" + `{"text":"no time"}` + "\n" + `{"time":"2026-01-02T03:04:05Z","text":"three"}` + "\n")
 	if a, b := <-got, <-got; a != "two" || b != "three" {
 		t.Errorf("got events %q and %q, want two and three", a, b)
 	}

@@ -78,7 +78,7 @@ func (e *Engine) storeDeviceKey(ctx context.Context, a *account) error {
 		KeyStored bool   `json:"keyStored"`
 		Error     string `json:"error"`
 	}
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxLine)).Decode(&out); err != nil || !out.KeyStored {
+	if err := json.NewDecoder(io.LimitReader(resp.Body, 64<<10)).Decode(&out); err != nil || !out.KeyStored {
 		return fmt.Errorf("the device's key was not stored: status %d, error %q", resp.StatusCode, out.Error)
 	}
 	a.deviceTokens = func(string, string) (string, error) { return a.signToken(service.Audience) }

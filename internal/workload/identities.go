@@ -1,18 +1,17 @@
 package workload
 
 import (
-	"bufio"
 	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
+	"unicode"
 
 	"github.com/bluesky-social/indigo/atproto/atcrypto"
 
@@ -49,39 +48,40 @@ func RandomIdentities(secret []byte, audience string) *Identities {
 	return &Identities{DIDs: []string{"did:web:alice" + suffix, "did:web:bob" + suffix}, Token: catbird.HS256(secret, audience)}
 }
 
-// maxLine is the maximum length of a line with a token, a key or an event, in
-// bytes.
-const maxLine = 64 << 10
-
-// readLines calls add with every line of r that is neither empty nor a comment (#). Its errors
-// contain the line number, but never the line itself.
-func readLines(r io.Reader, add func(text string) error) error {
-	lines := bufio.NewScanner(r)
-	lines.Buffer(nil, maxLine)
-	for n := 1; lines.Scan(); n++ {
-		text := strings.TrimSpace(lines.Text())
-		if text == "" || strings.HasPrefix(text, "#") {
+// readLines calls add with the fields of every line that has any. White space, commas, semicolons and quotes separate
+// fields, and a field that begins with # starts a comment. Errors contain the line number, but never the line itself.
+func readLines(text string, add func(fields []string) error) error {
+	for i, line := range strings.Split(text, "\n") {
+		fields := strings.FieldsFunc(line, func(r rune) bool {
+			return r == ',' || r == ';' || unicode.In(r, unicode.White_Space, unicode.Cf, unicode.Quotation_Mark)
+		})
+		if comment := slices.IndexFunc(fields, func(f string) bool { return f[0] == '#' }); comment >= 0 {
+			fields = fields[:comment]
+		}
+		if len(fields) == 0 {
 			continue
 		}
-		if err := add(text); err != nil {
-			return fmt.Errorf("line %d: %w", n, err)
+		if err := add(fields); err != nil {
+			return fmt.Errorf("line %d: %w", i+1, err)
 		}
 	}
-	return lines.Err()
+	return nil
 }
 
-// ReadKeys reads accounts with their private keys, one per line: the DID, a space, and the key
+// ReadKeys reads accounts with their private keys, one per line: the DID and the key
 // (P-256 or K-256) in multibase. The servers find the public keys in the DID documents. audience is
 // the servers' SERVICE_DID, if they have one. Errors never contain a key.
-func ReadKeys(r io.Reader, audience string) (*Identities, error) {
+func ReadKeys(text string, audience string) (*Identities, error) {
 	keys := map[string]atcrypto.PrivateKey{}
 	out := &Identities{Token: catbird.DIDKeys(keys, audience)}
-	err := readLines(r, func(text string) error {
-		did, encoded, _ := strings.Cut(text, " ")
-		key, err := atcrypto.ParsePrivateMultibase(strings.TrimSpace(encoded))
+	err := readLines(text, func(fields []string) error {
+		did := fields[0]
+		key, err := atcrypto.ParsePrivateMultibase(fields[len(fields)-1])
 		switch {
 		case !conversation.IsValidDID(did):
 			return errors.New("does not begin with a DID")
+		case len(fields) > 2:
+			return errors.New("has more than a DID and a key")
 		case err != nil:
 			return errors.New("has no private key in multibase after the DID")
 		case keys[did] != nil:
@@ -104,11 +104,14 @@ func ReadKeys(r io.Reader, audience string) (*Identities, error) {
 // (iss), their endpoint (lxm, if any) and their expiry; ReadTokens does not verify signatures. Each
 // token is used once before any is reused; servers with ENFORCE_JTI refuse reused tokens. Errors
 // never contain a token.
-func ReadTokens(r io.Reader) (*Identities, error) {
+func ReadTokens(text string) (*Identities, error) {
 	out := &Identities{ServiceTokens: true, Expires: time.Unix(math.MaxInt32, 0)}
 	tokens := map[string]*tokenList{}
-	err := readLines(r, func(text string) error {
-		claims, err := parseClaims(text)
+	err := readLines(text, func(fields []string) error {
+		if len(fields) > 1 {
+			return errors.New("has more than a token")
+		}
+		claims, err := parseClaims(fields[0])
 		if err != nil {
 			return err
 		}
@@ -122,7 +125,7 @@ func ReadTokens(r io.Reader) (*Identities, error) {
 		if tokens[key] == nil {
 			tokens[key] = &tokenList{}
 		}
-		tokens[key].all = append(tokens[key].all, text)
+		tokens[key].all = append(tokens[key].all, fields[0])
 		return nil
 	})
 	if err == nil && len(out.DIDs) == 0 {

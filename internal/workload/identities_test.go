@@ -12,7 +12,7 @@ func unsignedJWT(claims string) string {
 
 func TestReadTokens(t *testing.T) {
 	a, b, scoped := unsignedJWT(`{"iss":"did:plc:a","exp":2000000000}`), unsignedJWT(`{"iss":"did:plc:b","exp":1900000000}`), unsignedJWT(`{"iss":"did:plc:b","lxm":"x.sing"}`)
-	tokens, err := ReadTokens(strings.NewReader("# comment\n" + a + "\n\n" + b + "\n" + scoped + "\n"))
+	tokens, err := ReadTokens("# comment\n" + a + "\n\n" + b + "\n" + scoped + "\n")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,8 +30,8 @@ func TestReadTokens(t *testing.T) {
 	if _, err := tokens.Token("did:plc:c", "x.sing"); err == nil {
 		t.Error("got a token for an unknown account, want an error")
 	}
-	for _, bad := range []string{"", "# nothing", "abc", "a.b.c", "e30.e30.c2ln", strings.Repeat("x", 2*maxLine)} {
-		if _, err := ReadTokens(strings.NewReader(bad)); err == nil || (len(bad) > 5 && strings.Contains(err.Error(), bad)) {
+	for _, bad := range []string{"", "# nothing", "abc", "a.b.c", "e30.e30.c2ln", strings.Repeat("x", 1<<17)} {
+		if _, err := ReadTokens(bad); err == nil || (len(bad) > 5 && strings.Contains(err.Error(), bad)) {
 			t.Errorf("ReadTokens(%.20q) = %v, want an error that does not quote the input", bad, err)
 		}
 	}

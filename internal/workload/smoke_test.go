@@ -3,6 +3,7 @@ package workload_test
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -288,7 +289,7 @@ func TestSmokeWithTokens(t *testing.T) {
 		return strings.Join(lines, "\n")
 	}
 	t.Run("enough", func(t *testing.T) {
-		accounts, err := workload.ReadTokens(strings.NewReader(tokenFile(3, "did:web:ann.test", "did:web:ben.test")))
+		accounts, err := workload.ReadTokens(tokenFile(3, "did:web:ann.test", "did:web:ben.test"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -302,7 +303,7 @@ func TestSmokeWithTokens(t *testing.T) {
 		}
 	})
 	t.Run("too few", func(t *testing.T) {
-		accounts, err := workload.ReadTokens(strings.NewReader(tokenFile(1, "did:web:ann.test", "did:web:ben.test")))
+		accounts, err := workload.ReadTokens(tokenFile(1, "did:web:ann.test", "did:web:ben.test"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -317,7 +318,7 @@ func TestSmokeWithTokens(t *testing.T) {
 		"only a comment": "# nothing",
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, err := workload.ReadTokens(strings.NewReader(text))
+			_, err := workload.ReadTokens(text)
 			if err == nil || strings.Contains(err.Error(), "secret") {
 				t.Errorf("got error %v, want one that does not contain the token", err)
 			}
@@ -381,9 +382,14 @@ func TestSmokeWithKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	ann, ben := "did:web:ann.test "+first.Multibase(), "did:web:ben.test   "+second.Multibase()
-	accounts, err := workload.ReadKeys(strings.NewReader("# accounts\n\n"+ann+"\n"+ben+"\n"), "did:web:chat.test")
+	accounts, err := workload.ReadKeys("# accounts\n\n"+ann+"\n"+ben+"\n", "did:web:chat.test")
 	if err != nil {
 		t.Fatal(err)
+	}
+	for _, format := range []string{"%s\t%s", "%s\u00a0%s # Ann", `"%s","%s"`, "\u200b%s;%s;"} {
+		if typed, err := workload.ReadKeys(fmt.Sprintf(format, "did:web:ann.test", first.Multibase()), ""); err != nil || typed.DIDs[0] != "did:web:ann.test" {
+			t.Errorf("%q: got %v, %v", format, typed, err)
+		}
 	}
 	annKey, _ := first.PublicKey()
 	benKey, _ := second.PublicKey()
@@ -411,10 +417,10 @@ func TestSmokeWithKeys(t *testing.T) {
 		t.Errorf("got requests from %v, want both accounts", seen)
 	}
 	for name, text := range map[string]string{
-		"twice":  ann + "\n" + ann,
+		"twice": ann + "\n" + ann, "two on a line": ann + " " + ben,
 		"no key": "did:web:ann.test hunter2", "no DID": "hunter2 " + first.Multibase(), "a key alone": first.Multibase(), "only a comment": "# nothing",
 	} {
-		_, err := workload.ReadKeys(strings.NewReader(text), "")
+		_, err := workload.ReadKeys(text, "")
 		if err == nil || strings.Contains(err.Error(), "hunter2") || strings.Contains(err.Error(), first.Multibase()) {
 			t.Errorf("%s: got error %v, want one that does not contain the key", name, err)
 		}

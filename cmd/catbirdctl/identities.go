@@ -3,9 +3,8 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
-	"os"
 
+	"catbird/internal/textfile"
 	"catbird/internal/workload"
 	"catbird/server/config"
 )
@@ -40,17 +39,16 @@ func (c *accountFlags) accounts() (*workload.Identities, error) {
 	read := workload.ReadTokens
 	if c.Keys != "" {
 		flag, name = "--keys", c.Keys
-		read = func(r io.Reader) (*workload.Identities, error) { return workload.ReadKeys(r, c.Audience) }
+		read = func(text string) (*workload.Identities, error) { return workload.ReadKeys(text, c.Audience) }
 	}
 	if name == "" {
 		return nil, nil
 	}
-	f, err := os.Open(name)
+	text, err := textfile.Read(name)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", flag, err)
 	}
-	defer f.Close() // read-only
-	accounts, err := read(f)
+	accounts, err := read(text)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", flag, err)
 	}
