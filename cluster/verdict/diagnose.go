@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -61,7 +62,8 @@ func Diagnose(nodes []Node) (found []Finding) {
 			found = append(found, pauses(n))
 		case isIsolated(n, main):
 			found = append(found, isolation(n, main, live))
-			continue
+			n.Settings = maps.Clone(n.Settings) // compare only those that this finding does not cover
+			maps.DeleteFunc(n.Settings, func(name, _ string) bool { return slices.Contains(gossipSettings, name) })
 		}
 		if n.is(membership.Ready) {
 			serving = append(serving, n)

@@ -97,6 +97,9 @@ func TestDiagnose(t *testing.T) {
 		"a node that cannot join is no rollout": {
 			[]Node{node("a", misses("y")), node("x", shortLived, misses("y")), node("y", joining, restarting, misses("a", "x"))}, "isolated y, settings x", "",
 		},
+		"isolated, and other settings": {
+			[]Node{node("a", misses("x")), node("b", misses("x")), node("x", otherKey, shortLived, misses("a", "b"))}, "isolated x, settings x", "but do not. MESSAGE_RETENTION",
+		},
 		"a drained node's settings":    {nodes: []Node{a, node("x", shortLived, leaving)}},
 		"a setting of a later release": {nodes: []Node{a, node("x", func(n *Node) { n.Settings["NEW"] = "1" })}},
 

@@ -206,10 +206,13 @@ func TestStatusFindsEachFault(t *testing.T) {
 	began := time.Now()
 	wrong := p.launch("wrong", "CLUSTER_SECRET="+wrongSecret)
 	blocked := p.launch("blocked", "GOSSIP_JOIN="+firewall.Addr().String())
-	p.expect(began, []*harness.Node{a, b, wrong, blocked}, exitCheckFailed,
+	isolated := []string{
 		"^problem: Node wrong is not ready, because it cannot join a, b: it has another CLUSTER_SECRET. .*systemctl restart",
-		"^problem: Node blocked is not ready, because it cannot join a, b: it cannot reach their gossip port. .*catbirdctl nodes")
+		"^problem: Node blocked is not ready, because it cannot join a, b: it cannot reach their gossip port. .*catbirdctl nodes",
+	}
+	p.expect(began, both, exitCheckFailed, isolated...)
 	for _, n := range []*harness.Node{wrong, blocked} {
+		p.expect(began, []*harness.Node{n}, exitCheckFailed, append(isolated, "^problem: Node "+n.Name+": .* has met none")...)
 		p.expectListed(a, n.Name, "joining", "isolated")
 		p.awaitWaiting(n, "a, b")
 	}

@@ -221,7 +221,7 @@ func TestFindings(t *testing.T) {
 		"problem disk: Only 1.5 GiB of 20 GiB":                                                      checkDisk(&admin.Disk{Size: 20 << 30, Free: 3 << 29})[0],
 		"problem retention: Messages or files over 30":                                              checkEvictions(now.Add(-25 * time.Hour))[0],
 		"note retention: Messages or files over 30":                                                 checkEvictions(now.Add(-3 * day))[0],
-		"problem cluster: Node b does not respond to a on its internal port. It may have just died": checkMember(admin.Member{Name: "b"}, "a")[0],
+		"problem cluster: Node b does not respond to a. It may have just died": checkMember(admin.Member{Name: "b"}, "a")[0],
 
 		"ok push": checkPush([]push.ServiceHealth{{Failures: 2, Widespread: true}}),
 		"note push: Notifications for one account":         checkPush([]push.ServiceHealth{working, failing}),

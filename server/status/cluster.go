@@ -35,8 +35,14 @@ func checkCluster(ctx context.Context, node *admin.Client, entry admin.Status) (
 			found = append(found, note("cluster", "Node %s is drained, or is stopping.", m.Name).
 				advise("To make a drained node serve again, run: {ctl} drain --undo %s", m.Name))
 		}
+	}
+	// A node that has died leaves the gossip some seconds before its session ends and the verdict reports it.
+	vanished := slices.DeleteFunc(slices.Clone(v.Absent), func(m admin.Member) bool { return m.State != "ready" })
+	for _, m := range (admin.ClusterView{Members: v.Members, Absent: vanished}).Nodes() {
 		reported := m.Name == entry.Name && entry.State == "ready" // checkHealth has already reported this node's problems
-		if !reported && m.State != "leaving" && v.ProblemOf(m.Name) == "" {
+		kind := v.ProblemOf(m.Name)
+		explained := m.Checks == nil && kind != "" && kind != "settings" // the verdict says why it does not respond
+		if !reported && !explained && m.State != "leaving" {
 			found = append(found, checkMember(m, v.Node)...)
 		}
 	}
@@ -60,8 +66,8 @@ func checkRollback(members []admin.Member) []Finding {
 // checkMember returns the problems in the health check of a member. asker is the node that has requested that check.
 func checkMember(m admin.Member, asker string) (found []Finding) {
 	if m.Checks == nil {
-		f := problem("cluster", "Node %s does not respond to %s on its internal port.", m.Name, asker).
-			advise("It may have just died, so repeat this command in a few seconds. If it runs, open INTERNAL_PORT between the nodes, "+
+		f := problem("cluster", "Node %s does not respond to %s.", m.Name, asker).
+			advise("It may have just died, so repeat this command in a few seconds. If it runs, open INTERNAL_PORT and GOSSIP_PORT between the nodes, "+
 				"and compare CLUSTER_SECRET. Try it with: {ctl} nodes --node https://%s", m.Address)
 		f.topic = "no response " + m.Name
 		return []Finding{f}
