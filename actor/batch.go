@@ -1,6 +1,7 @@
 package actor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -284,7 +285,7 @@ func (b *batch) appended(snap *snapshot, justLoaded bool, d decision, result per
 			break
 		}
 		i := d.find(d.write.IDs[0])
-		b.messages[i].replyError(conversation.NewError(conversation.InternalServerError, "the change could not be stored"))
+		b.messages[i].replyError(cmp.Or(d.write.Refusal, conversation.NewError(conversation.InternalServerError, "the change could not be stored")))
 		b.messages = slices.Delete(b.messages, i, i+1)
 	}
 	return true

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"slices"
 	"time"
@@ -49,6 +50,9 @@ func (r *Registry) ReleaseWhere(ctx context.Context, match func(convo string) bo
 			actors = append(actors, a)
 		}
 	})
+	if len(actors) > 0 {
+		r.log.Info("releasing conversations", "actors", len(actors))
+	}
 	return r.release(ctx, actors)
 }
 
@@ -123,7 +127,12 @@ func (r *Registry) detach(a *actor, reason string) (c ownClaim, ok bool) {
 	r.groups.drop(a)
 	r.remove(a)
 	r.metrics.stops.WithLabelValues(reason).Inc()
-	r.log.Info("Removing actor for conversation "+a.convo, "convo", a.convo, "reason", reason)
+	level := slog.LevelInfo
+	switch reason {
+	case stopReleased, stopOwnedElsewhere, stopSessionExpired, stopSessionLost: // a restart causes these for every conversation
+		level = slog.LevelDebug
+	}
+	r.log.Log(r.ctx, level, "Removing actor for conversation "+a.convo, "convo", a.convo, "reason", reason)
 	if s == nil {
 		return ownClaim{}, false
 	}

@@ -51,7 +51,7 @@ type WriteBatch struct {
 
 	// InvitationLimits are the limits that the store applies, or nil.
 	InvitationLimits *InvitationLimits
-	// Refusal is set by a store that refuses the batch.
+	// Refusal is set by a store that refuses the batch, or that knows why it has failed.
 	Refusal *Error
 
 	At          time.Time // time of the newest change

@@ -20,7 +20,9 @@ func ClassifyError(err error, mayHaveWritten bool) *conversation.Error {
 	switch {
 	case errors.Is(err, ErrOutcomeUnknown): // takes precedence over the errors that it is joined with
 	case errors.Is(err, ErrUnavailable):
-		return conversation.NewError(conversation.Unavailable, "the database is unavailable")
+		cause := obstacle("the database is unavailable")
+		errors.As(err, &cause)
+		return conversation.NewError(conversation.Unavailable, "%s", cause)
 	case errors.As(err, &refusal):
 		return refusal
 	case !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled):

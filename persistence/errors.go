@@ -19,6 +19,20 @@ var (
 	ErrSessionExpired = errors.New("session expired")
 )
 
+// An obstacle is an [ErrUnavailable] of a database that is reachable. Clients receive its text.
+type obstacle string
+
+func (o obstacle) Error() string      { return string(o) }
+func (obstacle) Is(target error) bool { return target == ErrUnavailable }
+
+// Each of these errors is also [ErrUnavailable].
+const (
+	ErrLocked   obstacle = "another transaction has locked the data in the database"
+	ErrSlow     obstacle = "the database did not respond in time"
+	ErrBusy     obstacle = "all connections to the database are in use"
+	ErrRejected obstacle = "the database rejects the request"
+)
+
 // OwnedElsewhereError means that another session owns the conversation.
 type OwnedElsewhereError struct{ Owner Owner }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"catbird/conversation"
+	"catbird/internal/stage"
 	"catbird/router/xrpc"
 )
 
@@ -24,6 +25,7 @@ const (
 
 // readBody receives the request's body. The caller must return the buffer with putBuffer.
 func (rt *Router) readBody(r *request) (*bytes.Buffer, error) {
+	r.tracing.stages.Enter(stage.Body)
 	controller := http.NewResponseController(r.writer)
 	start := time.Now()
 	_ = controller.SetReadDeadline(start.Add(rt.config.RequestTimeout)) // fails only in tests without a connection

@@ -67,7 +67,7 @@ func (rt *Router) startCall(s *events.Subscription, caller auth.Caller, frame io
 	}
 	in := &call{}
 	invalid := callDecoder.Decode(text.Bytes(), in)
-	r := &request{endpoint: &unknownEndpoint, caller: caller.DID, device: caller.Device, isCall: true}
+	r := &request{endpoint: &unknownEndpoint, caller: caller.DID, device: caller.Device, isCall: true, start: rt.config.Clock()}
 	if method := rt.callables[in.Method]; method != nil {
 		r.endpoint = method
 	} else if invalid == nil {
@@ -120,7 +120,10 @@ func (rt *Router) runCall(ctx context.Context, r *request, in *call) (err error)
 // endCall records a call in the metrics and the log, and sends its result if it has an id.
 func (rt *Router) endCall(r *request, c *events.Call, id *int64, err error) {
 	rt.inFlight.release(r)
-	outcome, level := events.Outcome{Status: http.StatusOK}, slog.LevelDebug
+	outcome, level, duration := events.Outcome{Status: http.StatusOK}, slog.LevelDebug, rt.config.Clock().Sub(r.start)
+	if duration >= slowRequest {
+		level = slog.LevelInfo
+	}
 	if err != nil {
 		outcome.Status, outcome.Err = xrpc.ErrorResponse(err, r.mayHaveWritten)
 		rt.metrics.errors[outcome.Err.Code].Inc()
@@ -133,9 +136,10 @@ func (rt *Router) endCall(r *request, c *events.Call, id *int64, err error) {
 	op := r.endpoint.op
 	rt.metrics.calls[op].Inc()
 	rt.metrics.endpoints[op].count(outcome.Status)
-	rt.countTraffic(r, err)
+	rt.countTraffic(r, err, duration)
 	if rt.log.Enabled(context.Background(), level) {
-		rt.log.Log(context.Background(), level, "call", "op", op, "did", r.caller, "status", outcome.Status, "error", err)
+		rt.log.Log(context.Background(), level, "call", "op", op, "did", r.caller, "convo", r.convo,
+			"status", outcome.Status, "request_duration", duration.Seconds(), "error", err)
 	}
 	if id == nil {
 		c.End(nil)

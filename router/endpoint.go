@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"catbird/conversation"
+	"catbird/internal/stage"
 	"catbird/router/xrpc"
 )
 
@@ -197,6 +198,7 @@ func newEndpoint[In, Out any](name string, f handler[In, Out], c class, traits [
 		if r.endpoint.has(needsServiceToken) && r.isKeySession() {
 			return nil, errNeedsServiceToken
 		}
+		r.tracing.stages.Enter(stage.Store)
 		out, err := f(rt, r, in)
 		return &out, err
 	}

@@ -53,7 +53,7 @@ func (rt *Router) respondError(r *request, err error) {
 	if r.http.Context().Err() != nil && !errors.Is(err, errPanic) {
 		r.status = statusClientGone
 	} else if status == http.StatusInternalServerError && !errors.Is(err, errPanic) { // a panic is logged with its stack
-		rt.log.Error("request failed", "request_id", r.tracing.id, "op", r.endpoint.op, "error", err)
+		rt.log.Error("request failed", "request_id", r.tracing.id, "op", r.endpoint.op, "convo", r.convo, "error", err)
 	}
 	rt.metrics.errors[e.Code].Inc()
 	if r.written {

@@ -96,6 +96,6 @@ func (r *request) source() traffic.Source {
 }
 
 // countTraffic reports a request or a call that has ended to the samples of catbirdctl top.
-func (rt *Router) countTraffic(r *request, err error) {
-	rt.config.Traffic.Count(traffic.Request{Source: r.source(), Write: r.isChange, Failed: err != nil})
+func (rt *Router) countTraffic(r *request, err error, duration time.Duration) {
+	rt.config.Traffic.Count(traffic.Request{Source: r.source(), Write: r.isChange, Failed: err != nil, Duration: duration})
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"catbird/conversation"
+	"catbird/internal/stage"
 )
 
 // class is the rank of a request under overload. A node refuses all of one class before it refuses any of the next.
@@ -166,6 +167,7 @@ func (rt *Router) serveInTurn(r *request) (output any, err error) {
 	if !r.endpoint.has(queued) {
 		return r.endpoint.serve(rt, r)
 	}
+	r.tracing.stages.Enter(stage.Turn)
 	end, err := rt.connects.await(r.ctx)
 	if err != nil {
 		return nil, err

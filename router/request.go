@@ -2,6 +2,7 @@ package router
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"runtime/debug"
@@ -147,12 +148,12 @@ func (rt *Router) finish(r *request) {
 		if p == http.ErrAbortHandler {
 			panic(p) // net/http closes the connection
 		}
-		rt.log.Error("request panicked", "request_id", r.tracing.id, "op", r.endpoint.op, "panic", p, "stack", string(debug.Stack()))
+		rt.log.Error("request panicked", "request_id", r.tracing.id, "op", r.endpoint.op, "convo", r.convo, "panic", p, "stack", string(debug.Stack()))
 		rt.respondError(r, errPanic)
 	}
 	duration := rt.config.Clock().Sub(r.start)
 	rt.metrics.endpoints[r.endpoint.op].observe(r.status, duration)
-	rt.countTraffic(r, r.err)
+	rt.countTraffic(r, r.err, duration)
 	level := slog.LevelDebug
 	if r.err != nil || duration >= slowRequest {
 		level = slog.LevelInfo
@@ -175,16 +176,19 @@ func (rt *Router) logRequest(r *request, level slog.Level, duration time.Duratio
 	if len(path) > maxLoggedPath {
 		path = path[:maxLoggedPath]
 	}
-	attrs := make([]slog.Attr, 0, 10)
+	attrs := make([]slog.Attr, 0, 12)
 	attrs = append(attrs,
 		slog.String("method", r.http.Method), slog.String("path", path), slog.Int("status", r.status),
 		slog.Float64("request_duration", duration.Seconds()), slog.String("request_id", r.tracing.id),
 		slog.String("op", string(r.endpoint.op)), slog.String("did", r.caller))
+	if r.convo != "" {
+		attrs = append(attrs, slog.String("convo", r.convo))
+	}
 	if r.err != nil {
-		attrs = append(attrs, slog.String("error", string(r.code)))
-		if r.status >= 500 {
-			attrs = append(attrs, slog.String("cause", r.err.Error()))
-		}
+		attrs = append(attrs, slog.String("error", string(r.code)), slog.String("cause", fmt.Sprintf("%.1000s", r.err)))
+	}
+	if duration >= slowRequest {
+		attrs = append(attrs, slog.String("slow_because", r.tracing.stages.Longest()))
 	}
 	if id := r.traceID(); id != "" {
 		attrs = append(attrs, slog.String("trace_id", id))

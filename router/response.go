@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"catbird/internal/stage"
 )
 
 const (
@@ -51,6 +53,7 @@ func encode(b *bytes.Buffer, v any) error {
 // respond writes the response with body as JSON. It fails if body cannot be encoded.
 // Write errors are ignored: they mean that the client has disconnected.
 func (r *request) respond(status int, body any) error {
+	r.tracing.stages.Enter(stage.Response)
 	b := buffers.Get().(*bytes.Buffer)
 	defer putBuffer(b)
 	if err := encode(b, body); err != nil {

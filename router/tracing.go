@@ -8,22 +8,28 @@ import (
 	"go.opentelemetry.io/otel/codes"
 	"go.opentelemetry.io/otel/propagation"
 	"go.opentelemetry.io/otel/trace"
+
+	"catbird/internal/stage"
 )
 
-// requestContext is the root of a request's context. It carries the request's id and
-// span. It is part of [request], so passing them on needs no extra allocation.
+// requestContext is the root of a request's context. It carries the request's id, span and
+// stages. It is part of [request], so passing them on needs no extra allocation.
 type requestContext struct {
 	context.Context
-	id   string
-	span trace.Span // nil: no tracing
+	id     string
+	span   trace.Span // nil: no tracing
+	stages stage.Timer
 }
 
 type requestContextKey struct{}
 
 // Value implements context.Context.
 func (c *requestContext) Value(key any) any {
-	if key == (requestContextKey{}) {
+	switch key {
+	case requestContextKey{}:
 		return c
+	case stage.Key{}:
+		return &c.stages
 	}
 	return c.Context.Value(key)
 }
@@ -41,6 +47,7 @@ func RequestID(ctx context.Context) string {
 // the client's traceparent header.
 func (rt *Router) startTracing(r *request) {
 	r.tracing = requestContext{Context: r.http.Context(), id: rt.requestIDs.forRequest(r.http.Header)}
+	r.tracing.stages.Enter(stage.Admission)
 	if rt.tracer == nil {
 		return
 	}

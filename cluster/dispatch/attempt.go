@@ -13,6 +13,7 @@ import (
 	"catbird/cluster/transport"
 	"catbird/conversation"
 	"catbird/internal/ctxwait"
+	"catbird/internal/stage"
 	"catbird/persistence"
 )
 
@@ -78,16 +79,17 @@ func (d *Dispatcher) Execute(ctx context.Context, r *conversation.Request) (conv
 			}
 			return res, nil
 		}
-		wait, err := a.handleError(ctx, err)
-		if err != nil {
-			return conversation.Result{}, err
+		wait, final := a.handleError(ctx, err)
+		if final != nil {
+			return conversation.Result{}, withCause(final, err)
 		}
 		if wait {
+			stage.Enter(ctx, stage.Handoff)
 			ctxwait.Sleep(ctx, a.pause)
 			a.pause = min(2*a.pause, maxPause)
 		}
 		if ctx.Err() != nil {
-			return conversation.Result{}, a.contextError(ctx)
+			return conversation.Result{}, withCause(a.contextError(ctx), err)
 		}
 	}
 }
@@ -135,8 +137,6 @@ func (a *attempt) handleError(ctx context.Context, err error) (wait bool, final 
 		return false, a.safeError(err)
 	case resp.Refusal.Code == conversation.MailboxFull && a.moving: // the new owner is still processing retries
 		return true, nil
-	case errors.Is(err, persistence.ErrUnavailable):
-		a.d.logRequest(ctx, slog.LevelWarn, "database unavailable", slog.Any("error", err))
 	}
 	return false, a.safeError(resp.Refusal)
 }
@@ -292,6 +292,7 @@ func (d *Dispatcher) executeLocal(ctx context.Context, r *conversation.Request, 
 		d.logRequest(ctx, slog.LevelDebug, "Sending "+declarationOf(r.Command).Name+" message to actor", slog.String("convo", r.Convo))
 	}
 	spanCtx, span := d.span(ctx, spanActor, trace.SpanKindInternal, r.Command.Op(), r.Convo)
+	stage.Enter(ctx, stage.Actor)
 	res, err := d.actors.Execute(spanCtx, r)
 	endSpan(span, err)
 	if usesActor && errors.Is(err, actor.ErrClosed) {
@@ -312,6 +313,7 @@ func (d *Dispatcher) executeDirect(ctx context.Context, r *conversation.Request,
 	}
 	env := conversation.Env{Now: time.Now().UTC().Truncate(time.Microsecond), Policy: d.cfg.Policy}
 	ctx, span := d.span(ctx, spanDirect, trace.SpanKindInternal, r.Command.Op(), r.Convo)
+	stage.Enter(ctx, stage.Store)
 	res, err := d.cfg.Store.ExecuteDirect(ctx, r, env)
 	endSpan(span, err)
 	var elsewhere *persistence.OwnedElsewhereError

@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"errors"
+	"fmt"
 
 	"catbird/actor"
 	"catbird/cluster/transport"
@@ -31,6 +32,14 @@ func responseFor(err error) (r transport.Response, unknown bool) {
 		}
 	}
 	return r, unknown
+}
+
+// withCause adds the text of cause to an error for the client, for the log. Only the client's error can be unwrapped.
+func withCause(final, cause error) error {
+	if code := conversation.CodeOf(final); code != conversation.Unavailable && code != conversation.OutcomeUnknown || final.Error() == cause.Error() {
+		return final
+	}
+	return fmt.Errorf("%w (%s)", final, cause.Error())
 }
 
 var errOutcomeUnknown = persistence.ClassifyError(persistence.ErrOutcomeUnknown, true)

@@ -68,6 +68,7 @@ func (d *Dispatcher) handOffAll(ctx context.Context, concurrency int) (moved, le
 	})
 	ctx = context.WithoutCancel(ctx)                       // a handoff that has begun must be completed; each step has a timeout
 	if d.cfg.Cluster.Draining() && len(withoutOwner) > 0 { // other nodes serve these directly on the database
+		d.log.Info("releasing conversations", "actors", len(withoutOwner))
 		if err := d.actors.Release(ctx, withoutOwner); err != nil {
 			d.log.Warn("not all conversations released", "error", err)
 		}

@@ -2,12 +2,14 @@ package dispatch
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 
 	"go.opentelemetry.io/otel/trace"
 
 	"catbird/cluster/transport"
 	"catbird/conversation"
+	"catbird/internal/stage"
 	"catbird/persistence"
 )
 
@@ -47,6 +49,9 @@ func (d *Dispatcher) serve(ctx context.Context, r transport.Request) transport.R
 		change := *r.Change
 		result, err = d.executeLocal(ctx, &change, &loggedPaths{})
 	}
+	if errors.Is(err, persistence.ErrUnavailable) || errors.Is(err, persistence.ErrOutcomeUnknown) { // the response has no details
+		d.logRequest(ctx, slog.LevelInfo, "request of another node failed", slog.String("convo", r.ConvoID()), slog.Any("error", err))
+	}
 	resp, unknown := responseFor(err)
 	resp.Result, resp.Epoch = result, epoch
 	switch {
@@ -57,7 +62,7 @@ func (d *Dispatcher) serve(ctx context.Context, r transport.Request) transport.R
 	case resp.Refusal == nil && ctx.Err() != nil: // the caller is no longer waiting
 		resp.Status = transport.Moving
 	case resp.Refusal == nil:
-		d.logRequest(ctx, slog.LevelError, "request of another node failed", slog.Any("error", err))
+		d.logRequest(ctx, slog.LevelError, "request of another node failed", slog.String("convo", r.ConvoID()), slog.Any("error", err))
 		resp.Refusal = conversation.NewError(conversation.InternalServerError, "the request failed")
 	case resp.Refusal.Code == conversation.Unavailable && !d.cfg.Trusted():
 		return transport.Response{Status: transport.NotOwner}
@@ -82,6 +87,8 @@ func (d *Dispatcher) call(ctx context.Context, node persistence.Owner, op conver
 	if d.cfg.RequestContext != nil {
 		r.RequestID, r.Traceparent = d.cfg.RequestContext(ctx)
 	}
+	stage.Enter(ctx, stage.Peer)
+	defer stage.Enter(ctx, stage.Store)
 	resp, err := d.cfg.Peers.Call(ctx, node.Node, node.Address, r)
 	endCallSpan(span, node.Node, &resp, err)
 	return resp, err

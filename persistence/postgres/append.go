@@ -120,7 +120,7 @@ func (s *Store) retryAppend(ctx context.Context, st *statements, batches []*conv
 			stored = true
 		case codeOf(err) == lockTimeout || !isUnavailable(err):
 			s.logRejected(ctx, batches[i], err)
-			out[i] = persistence.Failed
+			out[i], batches[i].Refusal = persistence.Failed, persistence.ClassifyError(err, false)
 		case stored:
 			return partlyStored(err)
 		default:

@@ -30,7 +30,8 @@ type Config struct {
 	// StatementTimeout limits each statement on the server: 15s by default. Migrations and
 	// Integrity have their own limits.
 	StatementTimeout time.Duration
-	// LockTimeout limits the wait for a row lock on the server: 5s by default.
+	// LockTimeout limits the wait for a row lock on the server: 2s by default. A statement that queues behind other
+	// waiters waits twice. That must end before the caller's timeout, or a locked row looks like an outage.
 	LockTimeout time.Duration
 	// ReplyTimeout limits the wait for the reply to a pipeline, in case the server or the network
 	// hangs: 3s by default. It is doubled for writes, because a timeout leaves their outcome
@@ -55,7 +56,7 @@ func (c Config) withDefaults() Config {
 	c.AcquireTimeout = cmp.Or(c.AcquireTimeout, 2*time.Second)
 	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, 3*time.Second)
 	c.StatementTimeout = cmp.Or(c.StatementTimeout, 15*time.Second)
-	c.LockTimeout = cmp.Or(c.LockTimeout, 5*time.Second)
+	c.LockTimeout = cmp.Or(c.LockTimeout, 2*time.Second)
 	c.ReplyTimeout = cmp.Or(c.ReplyTimeout, 3*time.Second)
 	if c.Logger == nil {
 		c.Logger = slog.Default()

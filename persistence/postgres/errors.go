@@ -42,13 +42,15 @@ func translate(operation string, e effect, lost bool, err error) error {
 	case pgconn.SafeToRetry(err): // nothing was sent
 		return fmt.Errorf("%s: %w: %w", operation, persistence.ErrUnavailable, err)
 	case errors.As(err, &pg) && !isShuttingDown(pg.Code):
-		if cannotServe(pg.Code) {
-			return fmt.Errorf("%s: %w: %w", operation, persistence.ErrUnavailable, err)
+		if cause := whyNotServed(pg.Code); cause != nil {
+			return fmt.Errorf("%s: %w: %w", operation, cause, err)
 		}
 		return fmt.Errorf("%s: %w", operation, err)
 	case e == changes:
 		return fmt.Errorf("%s: %w: %w", operation, persistence.ErrOutcomeUnknown, err)
-	case lost || pg != nil || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded):
+	case errors.Is(err, context.DeadlineExceeded):
+		return fmt.Errorf("%s: %w: %w", operation, persistence.ErrSlow, err)
+	case lost || pg != nil || errors.Is(err, context.Canceled):
 		return fmt.Errorf("%s: %w: %w", operation, persistence.ErrUnavailable, err)
 	default:
 		return fmt.Errorf("%s: %w", operation, err)
@@ -68,15 +70,19 @@ func isShuttingDown(code string) bool {
 	return strings.HasPrefix(code, "57P") || strings.HasPrefix(code, "08")
 }
 
-// cannotServe reports whether the server cannot run any such statement at the moment: it
-// is out of resources, read-only after a failover, or overloaded, or it aborted an idle
-// transaction to release its locks.
-func cannotServe(code string) bool {
+// whyNotServed returns a [persistence.ErrUnavailable] if the same statement may succeed later, and otherwise nil.
+func whyNotServed(code string) error {
 	switch code {
-	case "55P03", "57014", "25006", "25P03", "58030":
-		return true
+	case lockTimeout, "40P01": // or a deadlock
+		return persistence.ErrLocked
+	case "57014", "25P03": // the statement, or an idle transaction, has timed out
+		return persistence.ErrSlow
 	}
-	return strings.HasPrefix(code, "53") || isRetryable(code)
+	// The server is read-only after a failover, its disk has failed, or it is out of resources.
+	if code == "25006" || code == "58030" || strings.HasPrefix(code, "53") || isRetryable(code) {
+		return persistence.ErrRejected
+	}
+	return nil
 }
 
 // isRetryable reports whether the same transaction may succeed when it is retried: after a

@@ -107,6 +107,9 @@ func (p *pool) unavailable(caller context.Context, cause error, start time.Time)
 			p.log.Error("database pool has no connection", "in_use", p.p.Stat().AcquiredConns(), "size", p.size(), "error", cause)
 		})
 	}
+	if errors.Is(cause, context.DeadlineExceeded) && int(p.p.Stat().AcquiredConns()) >= p.size() {
+		return fmt.Errorf("%w: %w", persistence.ErrBusy, cause)
+	}
 	return fmt.Errorf("%w: no connection: %w", persistence.ErrUnavailable, cause)
 }
 

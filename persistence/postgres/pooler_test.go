@@ -31,7 +31,7 @@ func TestPgBouncerInSessionMode(t *testing.T) {
 		conn := acquireConn(t, s).Conn()
 		for name, want := range map[string]string{
 			"synchronous_commit": "on", "transaction_isolation": "read committed", "timezone": "UTC", "statement_timeout": "15s",
-			"lock_timeout": "5s", "idle_in_transaction_session_timeout": "1s", "application_name": s.applicationName(),
+			"lock_timeout": "2s", "idle_in_transaction_session_timeout": "1s", "application_name": s.applicationName(),
 		} {
 			if got := value[string](t, conn, "SELECT current_setting($1)", name); got != want {
 				t.Errorf("%s is %q, want %q", name, got, want)

@@ -67,7 +67,7 @@ func (p *pool) acquire(ctx context.Context, urgent bool) (*conn, error) {
 		queue = &p.urgent
 	} else if queue.Len() >= maxWaiting {
 		p.mu.Unlock()
-		return nil, fmt.Errorf("%w: %w", persistence.ErrUnavailable, errTooManyWaiting)
+		return nil, fmt.Errorf("%w: %w", persistence.ErrBusy, errTooManyWaiting)
 	}
 	w := &waiter{ready: make(chan *conn, 1)}
 	elem := queue.PushBack(w)
@@ -96,7 +96,7 @@ func (p *pool) wait(ctx context.Context, queue *list.List, elem *list.Element, w
 		}
 	default:
 	}
-	return nil, fmt.Errorf("%w: %w: %w", persistence.ErrUnavailable, errNoneFree, ctx.Err())
+	return nil, fmt.Errorf("%w: %w: %w", persistence.ErrBusy, errNoneFree, ctx.Err())
 }
 
 func (p *pool) hasUrgentWaiter() bool {

@@ -148,6 +148,8 @@ func wrapError(operation string, err error) error {
 		return err
 	case errors.Is(err, persistence.ErrUnavailable), errors.Is(err, persistence.ErrSessionExpired):
 		return fmt.Errorf("sqlite: %s: %w", operation, err)
+	case codeOf(err) == sqlite3.SQLITE_BUSY:
+		return fmt.Errorf("sqlite: %s: %w: %w", operation, persistence.ErrLocked, err)
 	case isUnavailable(err):
 		return fmt.Errorf("sqlite: %s: %w: %w", operation, persistence.ErrUnavailable, err)
 	default:

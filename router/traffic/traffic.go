@@ -18,7 +18,7 @@ import (
 const (
 	// maxSamples limits the samples that run at the same time, because each adds to the cost of a request.
 	maxSamples = 4
-	// maxRows is how many conversations, and how many accounts, a report selects by requests and again by queue length.
+	// maxRows is how many conversations, and how many accounts, a report selects by requests, by queue length and by latency.
 	maxRows = 100
 )
 
@@ -32,8 +32,9 @@ type Source struct{ Convo, Account string }
 type Request struct {
 	Source
 	// Write is true for a change that the conversation orders, such as a message or a commit.
-	Write  bool
-	Failed bool
+	Write    bool
+	Failed   bool
+	Duration time.Duration
 }
 
 // Counts are the requests that ended during a sample.
@@ -41,10 +42,15 @@ type Counts struct {
 	Requests int `json:"requests"`
 	Writes   int `json:"writes"`
 	Errors   int `json:"errors"`
+	// Seconds is the sum of their durations, and MaxSeconds the longest.
+	Seconds    float64 `json:"seconds"`
+	MaxSeconds float64 `json:"maxSeconds"`
 }
 
 func (c *Counts) add(r Request) {
 	c.Requests++
+	c.Seconds += r.Duration.Seconds()
+	c.MaxSeconds = max(c.MaxSeconds, r.Duration.Seconds())
 	if r.Write {
 		c.Writes++
 	}
@@ -63,7 +69,7 @@ type Row struct {
 	Owner string `json:"owner,omitempty"`
 }
 
-// Report is the result of a sample. Its lists have the entries with the most requests, and those with the longest queues.
+// Report is the result of a sample. Its lists have the entries with the most requests, the longest queues and the slowest requests.
 type Report struct {
 	Seconds       float64 `json:"seconds"`
 	Total         Row     `json:"total"`
@@ -164,7 +170,8 @@ func (c *Counter) end(s *sample) (convos, accounts map[string]int, total int) {
 	return convos, accounts, total
 }
 
-// busiest returns the maxRows entries with the most requests, and up to maxRows others with the longest queues.
+// busiest returns the maxRows entries with the most requests, and up to maxRows others each with the longest queues
+// and the slowest requests.
 func busiest(counted tally, queues map[string]int) []Row {
 	rows := make([]Row, 0, len(counted)+len(queues))
 	for id, e := range counted {
@@ -179,7 +186,13 @@ func busiest(counted tally, queues map[string]int) []Row {
 	if len(rows) <= maxRows {
 		return rows
 	}
-	waiting := slices.DeleteFunc(rows[maxRows:], func(r Row) bool { return r.Queue == 0 })
-	slices.SortFunc(waiting, func(a, b Row) int { return cmp.Compare(b.Queue, a.Queue) })
-	return rows[:maxRows+min(maxRows, len(waiting))]
+	others := rows[maxRows:]
+	slices.SortFunc(others, func(a, b Row) int { return cmp.Compare(b.Queue, a.Queue) })
+	waiting := 0
+	for waiting < min(maxRows, len(others)) && others[waiting].Queue > 0 {
+		waiting++
+	}
+	others = slices.DeleteFunc(others[waiting:], func(r Row) bool { return r.Seconds == 0 })
+	slices.SortFunc(others, func(a, b Row) int { return cmp.Compare(b.MaxSeconds, a.MaxSeconds) })
+	return rows[:maxRows+waiting+min(maxRows, len(others))]
 }

@@ -45,9 +45,9 @@ func TestSampleCountsItsOwnRequestsAndAllQueuedWrites(t *testing.T) {
 		c.Count(Request{Failed: true})
 	})
 	want := Report{
-		Seconds: 2, Total: Row{Counts: Counts{4, 1, 2}, Queue: 2},
-		Conversations: []Row{{ID: "hot", Counts: Counts{2, 1, 1}}, {ID: "stuck", Queue: 2}},
-		Accounts:      []Row{{ID: "alice", Counts: Counts{3, 1, 1}}, {ID: "bob", Queue: 2}},
+		Seconds: 2, Total: Row{Counts: Counts{4, 1, 2, 0, 0}, Queue: 2},
+		Conversations: []Row{{ID: "hot", Counts: Counts{2, 1, 1, 0, 0}}, {ID: "stuck", Queue: 2}},
+		Accounts:      []Row{{ID: "alice", Counts: Counts{3, 1, 1, 0, 0}}, {ID: "bob", Queue: 2}},
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
@@ -113,6 +113,20 @@ func TestConcurrentSamplesAreLimited(t *testing.T) {
 			t.Errorf("after the others have ended: %v", err)
 		}
 	})
+}
+
+func TestReportHasTheSlowestOfManyQuietConversations(t *testing.T) {
+	counted := tally{}
+	for i := range 3 * maxRows {
+		for range 2 {
+			counted.add(fmt.Sprint(i), Request{Duration: time.Millisecond})
+		}
+	}
+	counted.add("slow", Request{Duration: time.Second})
+	rows := busiest(counted, map[string]int{"stuck": 1})
+	if len(rows) != 2*maxRows+1 || rows[maxRows].ID != "stuck" || rows[maxRows+1].ID != "slow" || rows[maxRows+1].MaxSeconds != 1 {
+		t.Errorf("got %d rows, and after the busiest %+v", len(rows), rows[maxRows:maxRows+2])
+	}
 }
 
 // requestCost is a node's CPU time for a cheap request (docs/performance.md).
