@@ -3,6 +3,7 @@ package conversation
 import (
 	"bytes"
 	"slices"
+	"strings"
 	"time"
 
 	"catbird/mls"
@@ -144,6 +145,20 @@ func (g *Group) TreeAt(epoch int64) []byte {
 		return nil
 	}
 	return g.public.Tree()
+}
+
+// DevicesOf returns the devices of an account that are in the group. It returns nil if the group is lost.
+func (g *Group) DevicesOf(account string) []string {
+	if g.public == nil {
+		return nil
+	}
+	devices := []string{}
+	for _, leaf := range g.public.Leaves() {
+		if owner, device, _ := strings.Cut(string(leaf.Credential.Identity), "#"); owner == account {
+			devices = append(devices, device)
+		}
+	}
+	return devices
 }
 
 // Size estimates the bytes of memory that the group uses.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"catbird/conversation"
 )
 
 const (
@@ -66,6 +68,23 @@ const (
 	invited consent = iota + 1
 	accepted
 )
+
+// MaxSubscriptions returns [Config.MaxSubscriptions].
+func (h *Hub) MaxSubscriptions() int { return h.cfg.MaxSubscriptions }
+
+// SessionsOf returns the session of each subscription of an account, also of its DIDs with a fragment.
+func (h *Hub) SessionsOf(account string) (sessions [][]byte) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for did, subscriptions := range h.accounts {
+		if conversation.Account(did) == account {
+			for _, s := range subscriptions {
+				sessions = append(sessions, s.session)
+			}
+		}
+	}
+	return sessions
+}
 
 // Start sends [Ready], then the events queued since Subscribe, and then new ones.
 func (s *Subscription) Start(conn Conn) {

@@ -31,6 +31,7 @@ type Store interface {
 	Bans
 	AllowList
 	Usage
+	Accounts
 	Contacts
 	AccessTokens
 	Revocations

@@ -17,6 +17,14 @@ const statusTimeout = time.Second
 // adminNode gives the admin API access to this node and its cluster.
 type adminNode struct{ *Server }
 
+func (s *Server) adminAccounts() admin.Accounts {
+	m, files := s.cfg.Moderation, s.cfg.Attachments
+	return admin.Accounts{
+		Store: s.store, Sessions: s.events.SessionsOf, Pushes: s.push.health.Answers,
+		Limits: persistence.Quotas{Convos: m.MaxConvos, MessageBytes: m.MaxBytes, FileBytes: files.QuotaBytes, BackupBytes: files.HistoryQuotaBytes},
+	}
+}
+
 // List implements [admin.Actors].
 func (n adminNode) List(limit int, cursor string) (page []admin.Actor, next string) {
 	infos, next := n.cluster.Actors.List(limit, cursor)
@@ -35,9 +43,11 @@ func (n adminNode) Status(ctx context.Context) admin.Status {
 	return admin.Status{
 		Name: n.cfg.Cluster.NodeName, State: n.announcedState().String(), Version: n.version,
 		ActorsEnabled: flags.ActorSystem, RolloutPercent: flags.RolloutPercent, ActiveActors: n.cluster.Actors.Active(),
-		Rollback:    flags.Rollback,
-		RingVersion: n.cluster.Ring.Table().Version(),
-		Private:     n.moderator.gate.Private(),
+		Rollback:     flags.Rollback,
+		RingVersion:  n.cluster.Ring.Table().Version(),
+		Clients:      admin.Clients{Subscriptions: n.events.Subscriptions(), MaxSubscriptions: n.events.MaxSubscriptions()},
+		InDrainDelay: n.drain.active.Load() && time.Since(*n.drain.since.Load()) < n.cfg.Drain.Delay,
+		Private:      n.moderator.gate.Private(),
 		Checks: admin.Checks{
 			Database: checks.Database, Redis: checks.Redis, Cluster: checks.Cluster, Files: checks.Files, Problems: strings.Join(checks.problems, "\n"),
 		},

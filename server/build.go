@@ -106,6 +106,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 		Moderation: s.adminModeration(),
 		Files:      adminFiles{s},
 		Verdicts:   node,
+		Accounts:   s.adminAccounts(),
 		Decisions:  adminDecisions{s},
 		Diagnosis:  s.diagnosis,
 	})

@@ -14,7 +14,8 @@ import (
 // drainState says whether a node is drained, and whether that can be undone.
 type drainState struct {
 	active   atomic.Bool
-	checking atomic.Int32 // requests that are looking for another ready node
+	since    atomic.Pointer[time.Time] // set before active
+	checking atomic.Int32              // requests that are looking for another ready node
 
 	mu       sync.Mutex // serializes drains and their undoing
 	stopping bool
@@ -26,15 +27,17 @@ type drainState struct {
 func (s *Server) Drain() {
 	s.drain.mu.Lock()
 	defer s.drain.mu.Unlock()
-	if s.drain.active.Swap(true) {
+	if s.drain.active.Load() {
 		return
 	}
+	s.drain.since.Store(new(time.Now()))
+	s.drain.active.Store(true)
 	s.events.Drain(s.cfg.Drain.Delay)
 	s.cluster.Drain()
 	s.log.Info("draining", "delay", s.cfg.Drain.Delay)
 }
 
-// requestDrain drains the node for an operator. Without force, it refuses if that would leave no ready node.
+// requestDrain drains the node for an operator. Without force, it refuses unless other nodes can serve its clients.
 // It asks the other nodes directly, because gossip may not have spread their own drains yet.
 func (s *Server) requestDrain(ctx context.Context, force bool) error {
 	if !force && s.State() == Ready {
@@ -56,13 +59,34 @@ func (s *Server) checkOthersServe(ctx context.Context) error {
 	}
 	switch {
 	case slices.ContainsFunc(others, servesClients):
-		return nil
+		return s.checkRoom(others)
 	case slices.ContainsFunc(others, func(other admin.Status) bool { return other.State == Ready.String() }):
 		return conversation.NewError(conversation.InvalidRequest,
 			"no other ready node can reach the database, so none could take over from %s: see catbirdctl status, or use --force", s.cfg.Cluster.NodeName)
 	}
 	return conversation.NewError(conversation.InvalidRequest,
 		"%s is the last ready node that responds, so clients would have no server: make another one ready first, or use --force", s.cfg.Cluster.NodeName)
+}
+
+// checkRoom returns an error if the other nodes cannot take this node's subscriptions.
+func (s *Server) checkRoom(others []admin.Status) error {
+	own, room := s.events.Subscriptions(), 0
+	for _, other := range others {
+		switch {
+		case !servesClients(other): // its clients need room too
+			room -= other.Subscriptions
+		case other.MaxSubscriptions == 0: // release 0.7 does not report its room
+			return nil
+		default:
+			room += other.MaxSubscriptions - other.Subscriptions
+		}
+	}
+	if own <= max(room, 0) {
+		return nil
+	}
+	return conversation.NewError(conversation.InvalidRequest,
+		"%s has %d subscriptions, but the other nodes have room for only %d, so some clients would get no live events: add a node, raise MAX_CONNECTIONS, or use --force",
+		s.cfg.Cluster.NodeName, own, max(room, 0))
 }
 
 func servesClients(s admin.Status) bool {

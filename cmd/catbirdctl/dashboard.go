@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"catbird/router/admin"
+	"catbird/server/status"
 )
 
 // snapshot is the state of a cluster at one time.
@@ -62,7 +63,7 @@ func (s snapshot) line() string {
 	fmt.Fprintf(&b, "%s from=%s members=%d ready=%d joining=%d leaving=%d unresponsive=%d actors=%d ring=%s agree=%d",
 		at, s.View.Node, len(s.View.Members), t.ready, t.joining, t.leaving, t.unresponsive, t.actors, formatRingVersion(s.View.Ring.Version), t.agree)
 	for _, m := range s.View.Members {
-		fmt.Fprintf(&b, " %s=%s/%s/%s/%d", m.Name, m.State, strings.ReplaceAll(health(m), " ", "-"), formatActiveActors(m), m.Partitions)
+		fmt.Fprintf(&b, " %s=%s/%s/%s/%d", m.Name, m.State, strings.ReplaceAll(health(m), " ", "-"), formatOptional(m.ActiveActors), m.Partitions)
 	}
 	return sanitize(b.String())
 }
@@ -90,9 +91,9 @@ const barWidth = 12
 func (s snapshot) frame(width, height int, colors bool) []string {
 	p := page{width: width, colors: colors}
 	t := countMembers(s.View)
-	p.line(bold("catbird  "), plain(fmt.Sprintf("%s: ", pluralize(len(s.View.Members), "member"))), plain(formatStates(t)))
+	p.line(bold("catbird  "), plain(fmt.Sprintf("%s: ", status.Count(len(s.View.Members), "member"))), plain(formatStates(t)))
 	p.line(plain(fmt.Sprintf("ring %s of %d partitions, agreed by %d of %d; %s", formatRingVersion(s.View.Ring.Version),
-		s.View.Ring.Partitions, t.agree, len(s.View.Members), pluralize(t.actors, "active actor"))))
+		s.View.Ring.Partitions, t.agree, len(s.View.Members), status.Count(t.actors, "active actor"))))
 	p.line()
 	footerLines := 2
 	if s.Err != nil {
@@ -126,13 +127,6 @@ func formatStates(t totals) string {
 	return strings.Join(parts, ", ")
 }
 
-func pluralize(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
-}
-
 // rows returns a header and as many members as fit into limit lines, together with the line that
 // counts the rest.
 func (s snapshot) rows(limit int) [][]span {
@@ -156,7 +150,7 @@ func (s snapshot) rows(limit int) [][]span {
 			name += " *"
 		}
 		rows = append(rows, []span{
-			plain(name), stateSpan(m), healthSpan(m), plain(formatActiveActors(m)), plain(strconv.Itoa(m.Partitions)), faint(bar(m.Partitions, largest)),
+			plain(name), stateSpan(m), healthSpan(m), plain(formatOptional(m.ActiveActors)), plain(strconv.Itoa(m.Partitions)), faint(bar(m.Partitions, largest)),
 			plain(formatRollout(m)), plain(m.Version), plain(m.Address),
 		})
 	}

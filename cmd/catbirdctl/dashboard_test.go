@@ -38,10 +38,10 @@ func TestClusterTables(t *testing.T) {
 		want  string
 	}{
 		{"nodes", func(w *bytes.Buffer) error { return writeNodes(w, threeMembers()) }, `
-NODE  STATE    HEALTH       FLAG     ACTORS  PARTITIONS  RING   VERSION  ADDRESS
-a *   ready    healthy      on 50%   7       120         same   v1       10.0.0.1:8081
-b     leaving  no redis     off      2       0           other  v1       10.0.0.2:8081
-c     ready    no response  on 100%  -       80          -      v2       10.0.0.3:8081
+NODE  STATE    HEALTH       FLAG     ACTORS  SUBSCRIPTIONS  PARTITIONS  RING   VERSION  ADDRESS
+a *   ready    healthy      on 50%   7       -              120         same   v1       10.0.0.1:8081
+b     leaving  no redis     off      2       -              0           other  v1       10.0.0.2:8081
+c     ready    no response  on 100%  -       -              80          -      v2       10.0.0.3:8081
 `},
 		{"ring", func(w *bytes.Buffer) error { return writeRing(w, newRingView(threeMembers())) }, `
 partitions  200
@@ -92,8 +92,8 @@ b     off           0%
 		{"control characters", func(w *bytes.Buffer) error {
 			return writeNodes(w, admin.ClusterView{Members: []admin.Member{{Name: "a\x1b[2J\nb\u009b", State: "ready"}}})
 		}, `
-NODE      STATE  HEALTH       FLAG  ACTORS  PARTITIONS  RING  VERSION  ADDRESS
-a�[2J�b�  ready  no response  -     -       0           -     -        
+NODE      STATE  HEALTH       FLAG  ACTORS  SUBSCRIPTIONS  PARTITIONS  RING  VERSION  ADDRESS
+a�[2J�b�  ready  no response  -     -       -              0           -     -        
 `},
 	} {
 		t.Run(test.name, func(t *testing.T) {

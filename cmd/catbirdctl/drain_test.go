@@ -131,3 +131,35 @@ func TestAnIsolatedNodeIsNotTheLastReadyOne(t *testing.T) {
 	expectReadiness(t, b, http.StatusServiceUnavailable)
 	runAt(t, a, "drain a", exitFailure, "a is the last ready node")
 }
+
+func TestDrainNeedsRoomAndWaits(t *testing.T) {
+	database, redis := harness.Postgres(servers.Postgres(t)), servers.Redis(t)
+	a := harness.Start(t, database, harness.InCluster("a", redis), func(c *config.Config) { c.Drain.Delay = 2 * time.Second })
+	b := harness.Start(t, database, harness.InCluster("b", redis, a.GossipAddr()), func(c *config.Config) { c.Limits.MaxConnections = 10 })
+	runAt(t, a, "nodes --expect=2", exitOK)
+	client := harness.Client(t, nil, a.URL)
+	sendToEach(t, client, harness.NewGroups(t, client, 12, 2))
+	harness.Subscribe(t, harness.Client(t, nil, b.URL), "did:plc:other")
+	var last *harness.Subscriber
+	for range 9 {
+		last = harness.Subscribe(t, client, "did:plc:busy")
+	}
+	runAt(t, a, "nodes", exitOK, " 9/9000 ", " 1/9 ")
+	runAt(t, a, "drain a --wait", exitFailure, "a has 9 subscriptions, but the other nodes have room for only 8", "--force")
+	expectReadiness(t, a, http.StatusOK)
+
+	last.Close()
+	harness.Await(t, "the subscription to end", func() bool { return statusOf(t, a).Subscriptions == 8 })
+	began := time.Now()
+	runAt(t, b, "drain a --wait", exitOK, "a is drained, and can be stopped")
+	if s := statusOf(t, a); s.ActiveActors > 0 || s.Subscriptions > 0 || time.Since(began) < 2*time.Second {
+		t.Errorf("the wait ended after %v with %+v", time.Since(began), s)
+	}
+}
+
+func TestDrainWaitEndsAtItsTimeout(t *testing.T) {
+	n := harness.Start(t, harness.SQLite(t), func(c *config.Config) { c.Drain.Delay = time.Minute })
+	defer n.Server.Kill()
+	runAt(t, n, "drain test --force --wait --timeout=2s", exitCheckFailed, "test still waits for DRAIN_DELAY")
+	runAt(t, n, "drain test --undo --wait", exitFailure, "can't be used together")
+}

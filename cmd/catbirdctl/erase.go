@@ -7,16 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"time"
 
 	"catbird/router/admin"
 )
 
-const (
-	erasurePoll = 250 * time.Millisecond
-	// nothingStored keeps a mistyped DID from passing for an answered request.
-	nothingStored = "nothing was found about %s: check the spelling"
-)
+// nothingStored keeps a mistyped DID from passing for an answered request.
+const nothingStored = "nothing was found about %s: check the spelling"
 
 type exportCmd struct {
 	DID string `arg:"" name:"did" help:"The account's DID, handle or profile URL."`
@@ -85,17 +81,17 @@ func (c *eraseCmd) Run(ctx context.Context, t *tool) error {
 			return status, err
 		}
 		status, err = node.Erase(ctx, status.Account)
-		err = cmp.Or(err, t.warn(status.Warnings))
-		deadline := time.After(t.timeoutOr(checkTimeout))
-		for err == nil && status.Erasing {
-			select {
-			case <-time.After(erasurePoll):
-				status, err = node.Erasure(ctx, status.Account)
-			case <-deadline:
-				err = fmt.Errorf("the erasure is at the step %q, and continues in the background", status.Step)
-			case <-ctx.Done():
-				err = fmt.Errorf("the erasure continues in the background: %w", ctx.Err())
+		if err = cmp.Or(err, t.warn(status.Warnings)); err != nil {
+			return status, err
+		}
+		unfinished, err := poll(ctx, t.timeoutOr(checkTimeout), pollPause, func() (_ string, err error) {
+			if status, err = node.Erasure(ctx, status.Account); !status.Erasing {
+				return "", err
 			}
+			return fmt.Sprintf("the erasure is at the step %q, and continues in the background", status.Step), nil
+		})
+		if unfinished != "" || ctx.Err() != nil {
+			err = errors.New(cmp.Or(unfinished, "the erasure continues in the background"))
 		}
 		return status, err
 	}, func(w io.Writer, s admin.ErasureStatus) error {

@@ -21,6 +21,7 @@ import (
 	"github.com/alecthomas/kong"
 	kongcompletion "github.com/jotaen/kong-completion"
 
+	"catbird/internal/ctxwait"
 	"catbird/router/admin"
 	"catbird/server/config"
 	"catbird/server/telemetry"
@@ -40,29 +41,30 @@ const (
 )
 
 type cli struct {
-	Status statusCmd `cmd:"" help:"Check what users need, from DNS and the certificate to disk space, backups and every node of the cluster, and say what to do. The exit code is 1 if there is a problem."`
-	Set    setCmd    `cmd:"" help:"Change settings of the server on this machine, and restart it. If it does not start, the change is undone."`
-	Nodes  nodesCmd  `cmd:"" help:"List the nodes of the cluster with their state, health, actors and partitions."`
-	Ring   ringCmd   `cmd:"" help:"Show how conversations are distributed, and whether all nodes agree."`
-	Owner  ownerCmd  `cmd:"" help:"Show which node should own a conversation, and which one does."`
-	Watch  watchCmd  `cmd:"" help:"Show the cluster and refresh it every second. If the output is not a terminal, print one line per second."`
-	Convo  convoCmd  `cmd:"" help:"Show the members, epochs and message counts of a conversation."`
-	Actors actorsCmd `cmd:"" help:"List the actors of a node."`
-	Flags  flagsCmd  `cmd:"" help:"Show or change the flags of a node."`
-	Drain  drainCmd  `cmd:"" help:"Make a node leave the cluster without stopping it, or undo that with --undo. The last ready node needs --force."`
-	Forget forgetCmd `cmd:"" help:"Stop reporting a node that has died and will not return."`
-	Check  checkCmd  `cmd:"" help:"Check the stored data for duplicate or missing epochs, gaps in the sequence, and conversations that do not match their log. The exit code is 1 if there are any."`
-	Files  filesCmd  `cmd:"" help:"Show whether the bucket or directory for files belongs to this database, take it over, or sweep it."`
-	API    apiCmd    `cmd:"" name:"api" help:"Send a request to the admin API, for example: api GET /cluster."`
-	Secret secretCmd `cmd:"" help:"Print a new value for CLUSTER_SECRET."`
-	Token  tokenCmd  `cmd:"" help:"For development: print an access token for an account, which is valid for an hour. The server needs DEV_TOKENS=true."`
-	Smoke  smokeCmd  `cmd:"" help:"Test a deployment through its client port: health, and every endpoint of the API. The exit code is 1 if a step fails."`
-	Load   loadCmd   `cmd:"" help:"Put load on a cluster, measure latencies, and verify that every acknowledged change is stored. The exit code is 1 if one is missing."`
-	Tail   tailCmd   `cmd:"" help:"Print the events of an account as they happen."`
-	Export exportCmd `cmd:"" help:"Print what is stored about an account, one JSON object per line."`
-	Erase  eraseCmd  `cmd:"" help:"Erase an account: it leaves all conversations, and its messages, files, devices and sessions are deleted."`
+	Status  statusCmd  `cmd:"" help:"Check what users need, from DNS and the certificate to disk space, backups and every node of the cluster, and say what to do. The exit code is 1 if there is a problem."`
+	Set     setCmd     `cmd:"" help:"Change settings of the server on this machine, and restart it. If it does not start, the change is undone."`
+	Nodes   nodesCmd   `cmd:"" help:"List the nodes of the cluster with their state, health, actors, subscriptions and partitions."`
+	Ring    ringCmd    `cmd:"" help:"Show how conversations are distributed, and whether all nodes agree."`
+	Owner   ownerCmd   `cmd:"" help:"Show which node should own a conversation, and which one does."`
+	Watch   watchCmd   `cmd:"" help:"Show the cluster and refresh it every second. If the output is not a terminal, print one line per second."`
+	Convo   convoCmd   `cmd:"" help:"Show the members, epochs and message counts of a conversation."`
+	Account accountCmd `cmd:"" help:"Show the devices, connections, notifications, quotas and ban of an account, and where delivery stands in a conversation."`
+	Actors  actorsCmd  `cmd:"" help:"List the actors of a node."`
+	Flags   flagsCmd   `cmd:"" help:"Show or change the flags of a node."`
+	Drain   drainCmd   `cmd:"" help:"Make a node leave the cluster without stopping it, or undo that with --undo. It needs --force if no other node is ready, or the others lack room for its subscriptions."`
+	Forget  forgetCmd  `cmd:"" help:"Stop reporting a node that has died and will not return."`
+	Check   checkCmd   `cmd:"" help:"Check the stored data for duplicate or missing epochs, gaps in the sequence, and conversations that do not match their log. The exit code is 1 if there are any."`
+	Files   filesCmd   `cmd:"" help:"Show whether the bucket or directory for files belongs to this database, take it over, or sweep it."`
+	API     apiCmd     `cmd:"" name:"api" help:"Send a request to the admin API, for example: api GET /cluster."`
+	Secret  secretCmd  `cmd:"" help:"Print a new value for CLUSTER_SECRET."`
+	Token   tokenCmd   `cmd:"" help:"For development: print an access token for an account, which is valid for an hour. The server needs DEV_TOKENS=true."`
+	Smoke   smokeCmd   `cmd:"" help:"Test a deployment through its client port: health, and every endpoint of the API. The exit code is 1 if a step fails."`
+	Load    loadCmd    `cmd:"" help:"Put load on a cluster, measure latencies, and verify that every acknowledged change is stored. The exit code is 1 if one is missing."`
+	Tail    tailCmd    `cmd:"" help:"Print the events of an account as they happen."`
+	Export  exportCmd  `cmd:"" help:"Print what is stored about an account, one JSON object per line."`
+	Erase   eraseCmd   `cmd:"" help:"Erase an account: it leaves all conversations, and its messages, files, devices and sessions are deleted."`
 
-	Top      topCmd      `cmd:"" help:"Show the busiest conversations and accounts of the cluster, live, with their rates, owners and queues."`
+	Top      topCmd      `cmd:"" help:"Show the busiest conversations and accounts of the cluster, live, with their rates, latencies, owners and queues."`
 	Settings settingsCmd `cmd:"" help:"Show the settings that apply on each node now, without secrets."`
 	Jobs     jobsCmd     `cmd:"" help:"List the background jobs of each node, with their last run and its result."`
 	LogLevel logLevelCmd `cmd:"" name:"log-level" help:"Show the log level of each node, or change it for a while."`
@@ -86,7 +88,7 @@ type cli struct {
 	JSON    bool             `name:"json" help:"Print JSON instead of tables."`
 	Node    []string         `name:"node" env:"CATBIRD_NODE" default:"https://127.0.0.1:8081" placeholder:"URL" help:"URL of the admin API of a node, on its internal port. With several, separated by commas, the first node that responds is used. If it is not set, the address and the secret come from /etc/catbird/catbird.env, if you may read that."`
 	Cluster config.Secret    `name:"secret" env:"CLUSTER_SECRET" help:"The CLUSTER_SECRET of the cluster. If empty, the secret that a node on this machine has created in DATA_DIR."`
-	Timeout time.Duration    `name:"timeout" placeholder:"DURATION" help:"How long to wait for a response. The default is 1m, 10m for check and files, 2m for smoke, and 30s for an operation of load."`
+	Timeout time.Duration    `name:"timeout" placeholder:"DURATION" help:"How long to wait for a response. The default is 1m, 10m for check, drain --wait, erase and files, 2m for smoke, and 30s for an operation of load."`
 	Version kong.VersionFlag `name:"version" help:"Print the version."`
 }
 
@@ -190,4 +192,19 @@ func query[T any](ctx context.Context, t *tool, call func(*admin.Client) (T, err
 		return err
 	}
 	return write(t, v, table)
+}
+
+const pollPause = 250 * time.Millisecond
+
+// poll calls unmet until that returns "" or an error. After timeout, it returns the last result.
+func poll(ctx context.Context, timeout, pause time.Duration, unmet func() (string, error)) (string, error) {
+	for deadline := time.Now().Add(timeout); ; {
+		what, err := unmet()
+		if what == "" || err != nil || time.Now().After(deadline) {
+			return what, err
+		}
+		if !ctxwait.Sleep(ctx, pause) {
+			return what, context.Cause(ctx)
+		}
+	}
 }

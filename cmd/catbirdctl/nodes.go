@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"catbird/internal/ctxwait"
 	"catbird/router/admin"
 )
 
@@ -21,30 +20,27 @@ type nodesCmd struct {
 // Run lists the nodes.
 func (c nodesCmd) Run(ctx context.Context, t *tool) error {
 	timeout := t.timeoutOr(requestTimeout)
-	deadline := time.Now().Add(timeout)
 	node, err := t.connect(ctx, timeout)
 	if err != nil {
 		return err
 	}
-	for {
-		v, err := node.Cluster(ctx)
-		if err != nil {
-			return err
-		}
-		problem := c.unmet(v)
-		if problem == "" {
-			err := write(t, v, writeNodes)
-			unhealthy := slices.ContainsFunc(v.Nodes(), func(m admin.Member) bool { return health(m) != healthy })
-			if !t.json && (unhealthy || len(v.Findings) > 0) {
-				err = errors.Join(err, printLine(t.err, "For all checks, and an exit code that shows problems, run: catbirdctl status"))
-			}
-			return err
-		}
-		if time.Now().After(deadline) {
-			return errors.Join(write(t, v, writeNodes), printLine(t.err, "%s", problem), errCheckFailed)
-		}
-		ctxwait.Sleep(ctx, time.Second)
+	var v admin.ClusterView
+	problem, err := poll(ctx, timeout, time.Second, func() (_ string, err error) {
+		v, err = node.Cluster(ctx)
+		return c.unmet(v), err
+	})
+	if err != nil {
+		return err
 	}
+	err = write(t, v, writeNodes)
+	if problem != "" {
+		return errors.Join(err, printLine(t.err, "%s", problem), errCheckFailed)
+	}
+	unhealthy := slices.ContainsFunc(v.Nodes(), func(m admin.Member) bool { return health(m) != healthy })
+	if !t.json && (unhealthy || len(v.Findings) > 0) {
+		err = errors.Join(err, printLine(t.err, "For all checks, and an exit code that shows problems, run: catbirdctl status"))
+	}
+	return err
 }
 
 // unmet returns why the cluster is not as expected, or "".
@@ -68,13 +64,14 @@ func (c nodesCmd) unmet(v admin.ClusterView) string {
 // Their problems and the cluster's findings follow.
 func writeNodes(w io.Writer, v admin.ClusterView) error {
 	t := newTable(w)
-	t.row("NODE", "STATE", "HEALTH", "FLAG", "ACTORS", "PARTITIONS", "RING", "VERSION", "ADDRESS")
+	t.row("NODE", "STATE", "HEALTH", "FLAG", "ACTORS", "SUBSCRIPTIONS", "PARTITIONS", "RING", "VERSION", "ADDRESS")
 	for _, m := range v.Nodes() {
 		name := m.Name
 		if m.Name == v.Node {
 			name += " *"
 		}
-		t.row(name, cmp.Or(m.State, "-"), healthIn(v, m), formatRollout(m), formatActiveActors(m), m.Partitions, ringAgreement(v, m), cmp.Or(m.Version, "-"), m.Address)
+		t.row(name, cmp.Or(m.State, "-"), healthIn(v, m), formatRollout(m), formatOptional(m.ActiveActors), formatSubscriptions(m), m.Partitions,
+			ringAgreement(v, m), cmp.Or(m.Version, "-"), m.Address)
 	}
 	err := errors.Join(t.Flush(), writeRollbacks(w, v))
 	for _, m := range v.Members {
@@ -141,11 +138,11 @@ func formatRollout(m admin.Member) string {
 	return fmt.Sprintf("on %d%%", m.RolloutPercent)
 }
 
-func formatActiveActors(m admin.Member) string {
-	if m.ActiveActors == nil {
+func formatSubscriptions(m admin.Member) string {
+	if m.MaxSubscriptions == 0 {
 		return "-"
 	}
-	return fmt.Sprint(*m.ActiveActors)
+	return fmt.Sprintf("%d/%d", m.Subscriptions, m.MaxSubscriptions)
 }
 
 // ringAgreement compares a member's ring with the ring of the responding node.

@@ -71,10 +71,13 @@ func TestSmokeUsage(t *testing.T) {
 	if err := os.WriteFile(tokens, []byte("hunter2\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	keys := filepath.Join(t.TempDir(), "keys")
+	must(t, os.WriteFile(keys, []byte("\ufeffdid:web:ann.test\thunter2\r\n"), 0o600))
 	for _, test := range []struct {
 		args []string
 		want string
 	}{
+		{[]string{"smoke", "--url=http://127.0.0.1:1", "--keys=" + keys}, "line 1: has no private key"},
 		{[]string{"smoke", "--jwt-secret=x"}, "--url"},
 		{[]string{"smoke", "--url=http://127.0.0.1:1"}, "JWT_SECRET"},
 		{[]string{"smoke", "--url=nonsense", "--jwt-secret=x"}, "http://"},

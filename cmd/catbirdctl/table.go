@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -79,7 +80,7 @@ func writeIntegrity(w io.Writer, i persistence.Integrity) error {
 	return t.Flush()
 }
 
-func formatOptional(n *int64) string {
+func formatOptional[T any](n *T) string {
 	if n == nil {
 		return "-"
 	}
@@ -101,11 +102,7 @@ func writeOverview(w io.Writer, o persistence.Overview) error {
 	t = newTable(w)
 	t.row("MEMBER", "JOINED", "LEFT", "UNREAD")
 	for _, m := range o.Members {
-		left := "-"
-		if m.LeftAt != nil {
-			left = formatTime(*m.LeftAt)
-		}
-		t.row(m.DID, formatTime(m.JoinedAt), left, m.Unread)
+		t.row(m.DID, formatTime(m.JoinedAt), formatOptionalTime(m.LeftAt), m.Unread)
 	}
 	if err := t.Flush(); err != nil {
 		return err
@@ -125,6 +122,8 @@ func formatTime(t time.Time) string {
 	}
 	return t.UTC().Format(time.RFC3339)
 }
+
+func formatOptionalTime(t *time.Time) string { return formatTime(*cmp.Or(t, &time.Time{})) }
 
 // writeFlags writes a node's flags.
 func writeFlags(w io.Writer, f admin.Flags) error {

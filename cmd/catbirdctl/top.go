@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"time"
 
@@ -16,7 +17,7 @@ const maxTopRows = 100
 
 type topCmd struct {
 	Every time.Duration `name:"every" default:"2s" help:"Length of a sample, from 100ms to 1m."`
-	Sort  string        `name:"sort" default:"requests" enum:"requests,queue" help:"Order of the rows: requests or queue."`
+	Sort  string        `name:"sort" default:"requests" enum:"requests,queue,latency" help:"Order of the rows: requests, queue or latency."`
 	Limit int           `name:"limit" default:"10" help:"Maximum number of conversations, and of accounts, up to 100."`
 	Once  bool          `name:"once" help:"Print one sample and exit, as with --json or without a terminal."`
 	nodeChoice
@@ -30,6 +31,11 @@ type topRow struct {
 	Errors   float64 `json:"errors"`
 	Queue    int     `json:"queue"`
 	Owner    string  `json:"owner,omitempty"`
+	// MeanSeconds and MaxSeconds are the durations of the requests that have ended.
+	MeanSeconds float64 `json:"meanSeconds"`
+	MaxSeconds  float64 `json:"maxSeconds"`
+
+	timed float64 // the requests in MeanSeconds
 }
 
 // topView is the sum of the samples of all nodes.
@@ -137,6 +143,10 @@ func (sum *topRow) add(from nodeResult[traffic.Report], row traffic.Row) {
 		sum.Writes += float64(row.Writes) / seconds
 		sum.Errors += float64(row.Errors) / seconds
 	}
+	if row.Seconds > 0 { // nodes of release 0.7 report no durations
+		sum.MeanSeconds = (sum.MeanSeconds*sum.timed + row.Seconds) / (sum.timed + float64(row.Requests))
+		sum.MaxSeconds, sum.timed = max(sum.MaxSeconds, row.MaxSeconds), sum.timed+float64(row.Requests)
+	}
 	if sum.Owner == "" || row.Owner == from.Node { // trust the owner itself, because other nodes may have an outdated hint
 		sum.Owner = row.Owner
 	}
@@ -144,16 +154,12 @@ func (sum *topRow) add(from nodeResult[traffic.Report], row traffic.Row) {
 
 // first sorts the rows as --sort requests, and returns at most --limit of them.
 func (c *topCmd) first(all topRows) []topRow {
-	rows := make([]topRow, 0, len(all))
-	for _, row := range all {
-		rows = append(rows, row)
+	key := func(r topRow) float64 {
+		return map[string]float64{"queue": float64(r.Queue), "latency": r.MaxSeconds}[c.Sort]
 	}
+	rows := slices.AppendSeq([]topRow{}, maps.Values(all))
 	slices.SortFunc(rows, func(a, b topRow) int {
-		requests, queue := cmp.Compare(b.Requests, a.Requests), cmp.Compare(b.Queue, a.Queue)
-		if c.Sort == "queue" {
-			return cmp.Or(queue, requests, cmp.Compare(a.ID, b.ID))
-		}
-		return cmp.Or(requests, queue, cmp.Compare(a.ID, b.ID))
+		return cmp.Or(cmp.Compare(key(b), key(a)), cmp.Compare(b.Requests, a.Requests), cmp.Compare(b.Queue, a.Queue), cmp.Compare(a.ID, b.ID))
 	})
 	return rows[:min(len(rows), c.Limit)]
 }

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"time"
 	"unicode/utf8"
+
+	"catbird/server/status"
 )
 
 // unlimited is the size of an output that is not a screen.
@@ -24,8 +26,9 @@ func (v topView) frame(width, height int, colors bool) []string {
 func (v topView) lines(width, height int, colors bool) []string {
 	p := page{width: width, colors: colors}
 	if len(v.Nodes) > 0 {
-		p.line(bold(pluralize(len(v.Nodes), "node")), plain(fmt.Sprintf(": %s requests, %s writes and %s errors a second; %d queued",
+		p.line(bold(status.Count(len(v.Nodes), "node")), plain(fmt.Sprintf(": %s requests, %s writes and %s errors a second; %d queued",
 			formatRate(v.Total.Requests), formatRate(v.Total.Writes), formatRate(v.Total.Errors), v.Total.Queue)))
+		p.line(plain(fmt.Sprintf("Latency: %s on average, at most %s", formatLatency(v.Total.MeanSeconds), formatLatency(v.Total.MaxSeconds))))
 	}
 	for _, problem := range v.Problems {
 		p.line(yellow("Not counted: " + problem))
@@ -41,9 +44,9 @@ func (v topView) lines(width, height int, colors bool) []string {
 }
 
 func (v topView) addTable(p *page, rows []topRow, ofConvos bool) {
-	cells := [][]span{{bold("REQ/S"), bold("SHARE"), bold("WRITE/S"), bold("ERR/S"), bold("QUEUE"), bold("ACCOUNT")}}
+	cells := [][]span{{bold("REQ/S"), bold("SHARE"), bold("WRITE/S"), bold("ERR/S"), bold("QUEUE"), bold("AVG"), bold("MAX"), bold("ACCOUNT")}}
 	if ofConvos {
-		cells[0] = append(cells[0][:5], bold("OWNER"), bold("CONVERSATION"))
+		cells[0] = append(cells[0][:7], bold("OWNER"), bold("CONVERSATION"))
 	}
 	for _, r := range rows {
 		share, failed := 0.0, plain("0")
@@ -54,6 +57,7 @@ func (v topView) addTable(p *page, rows []topRow, ofConvos bool) {
 			failed = red(formatRate(r.Errors))
 		}
 		row := []span{plain(formatRate(r.Requests)), plain(fmt.Sprintf("%.0f%%", share)), plain(formatRate(r.Writes)), failed, plain(strconv.Itoa(r.Queue))}
+		row = append(row, plain(formatLatency(r.MeanSeconds)), plain(formatLatency(r.MaxSeconds)))
 		if ofConvos {
 			row = append(row, plain(cmp.Or(r.Owner, "(direct)")))
 		}
@@ -82,4 +86,14 @@ func formatRate(perSecond float64) string {
 		return strconv.FormatFloat(perSecond, 'f', 1, 64)
 	}
 	return strconv.FormatFloat(perSecond, 'f', 0, 64)
+}
+
+func formatLatency(seconds float64) string {
+	switch {
+	case seconds == 0:
+		return "-"
+	case seconds < 1:
+		return formatRate(1000*seconds) + "ms"
+	}
+	return formatRate(seconds) + "s"
 }

@@ -133,7 +133,7 @@ func TestOldAndDeadNodesGetALine(t *testing.T) {
 		want     string
 		withDead int
 	}{
-		{[]string{"top"}, "15     75%    0        0      0      (direct)  c0ffee", exitOK},
+		{[]string{"top"}, "15     75%    0        0      0      -    -    (direct)  c0ffee", exitOK},
 		{[]string{"top", "--only=old"}, "Not counted", exitOK},
 		{[]string{"settings"}, "LEASE_TTL  new    5 seconds", exitUnreachable},
 		{[]string{"log-level", "debug"}, "new   debug", exitUnreachable},
@@ -162,7 +162,7 @@ func TestTopFitsTheScreen(t *testing.T) {
 			t.Errorf("at %v:\n%s", size, strings.Join(lines, "\n"))
 		}
 	}
-	if screen := strings.Join(v.frame(80, 24, false), "\n"); strings.Count(screen, "…") != 17 || !strings.Contains(screen, "ACCOUNT") || !strings.HasSuffix(screen, "q: quit") {
-		t.Errorf("the screen has not 17 shortened rows in two tables:\n%s", screen)
+	if screen := strings.Join(v.frame(80, 24, false), "\n"); strings.Count(screen, "…") != 16 || !strings.Contains(screen, "ACCOUNT") || !strings.HasSuffix(screen, "q: quit") {
+		t.Errorf("the screen has not 16 shortened rows in two tables:\n%s", screen)
 	}
 }

@@ -6,12 +6,13 @@ import (
 	"catbird/persistence"
 )
 
+const countConvos = `
+	SELECT count(DISTINCT m.convo_id) FROM members m WHERE {of_account} AND m.left_at IS NULL AND m.catbird_invited IS NOT TRUE
+		AND (SELECT ` + convoReplaced + ` FROM conversations c WHERE c.id = m.convo_id) IS NOT TRUE`
+
 // CountConvos returns the number of an account's conversations, without invitations.
 func (s *Store) CountConvos(ctx context.Context, account string) (int64, error) {
-	return s.one[int64](ctx, "count conversations", Read, `
-		SELECT count(DISTINCT m.convo_id) FROM members m WHERE {of_account} AND m.left_at IS NULL AND m.catbird_invited IS NOT TRUE
-			AND (SELECT `+convoReplaced+` FROM conversations c WHERE c.id = m.convo_id) IS NOT TRUE`,
-		Args{"account": account})
+	return s.one[int64](ctx, "count conversations", Read, countConvos, Args{"account": account})
 }
 
 // AddUsage raises estimates. A repetition only causes an earlier count. It skips accounts without a membership, so that

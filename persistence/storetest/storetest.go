@@ -97,7 +97,7 @@ func Run(t *testing.T, open Open) {
 
 func tests() []test {
 	return slices.Concat(
-		historyRequestTests, backupTests, banTests, usageTests, contactTests, exportTests, erasureTests, revocationTests, deviceKeyTests,
+		historyRequestTests, backupTests, banTests, usageTests, accountTests, contactTests, exportTests, erasureTests, revocationTests, deviceKeyTests,
 		appendTests, deletionTests, lookupTests, memberTests, claimTests, directTests, createTests, unreadTests, messagesTests,
 		convosTests, keyPackagesTests, deviceTests, welcomeTests, groupInfoTests, replaceTests, consentTests, orderTests,
 		alertTests, archivingTests, summaryTests, updateTests, webPushTests, tailTests, decisionTests, bookmarkTests, signingKeyTests, noticeTests, rosterTests,

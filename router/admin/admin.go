@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"catbird/conversation"
+	"catbird/persistence"
 	"catbird/router/xrpc"
 )
 
@@ -32,6 +33,8 @@ type Config struct {
 	Unrecorded func(ctx context.Context, account string) []string
 	// Moderation serves the routes for reports and bans.
 	Moderation Moderation
+	// Accounts serves the routes that follow one account.
+	Accounts Accounts
 	// Files serves the routes for the store of files.
 	Files Files
 	// Decisions serves the routes for the bans and erasures of other databases.
@@ -39,7 +42,7 @@ type Config struct {
 	// Diagnosis serves the routes for traffic, settings, jobs, the log level and profiles.
 	Diagnosis Diagnosis
 	// Drain makes the node leave the cluster without stopping it. It does not wait for the handoff, and
-	// may be called any number of times. Without force, it refuses to drain the last ready node.
+	// may be called any number of times. Without force, it refuses unless the other nodes can take over the clients.
 	Drain func(ctx context.Context, force bool) error
 	// Undrain undoes Drain. It fails if the node is stopping.
 	Undrain func() error
@@ -152,18 +155,12 @@ func (a *API) getIntegrity(r *http.Request) (int, any, error) {
 	return http.StatusOK, found, nil
 }
 
-func (a *API) getConversation(r *http.Request) (int, any, error) {
+func (a *API) getConversation(ctx context.Context, r *http.Request) (persistence.Overview, error) {
 	id, err := conversation.ParseConvoID(r.PathValue("convoId"))
 	if err != nil {
-		return 0, nil, err
+		return persistence.Overview{}, err
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
-	defer cancel()
-	view, err := a.cfg.Store.Overview(ctx, id)
-	if err != nil {
-		return 0, nil, fmt.Errorf("reading the conversation: %w", err)
-	}
-	return http.StatusOK, view, nil
+	return a.cfg.Store.Overview(ctx, id)
 }
 
 func (a *API) postDrain(r *http.Request) (int, any, error) {

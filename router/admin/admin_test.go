@@ -129,7 +129,7 @@ func TestRoutes(t *testing.T) {
 		{method: "GET", target: "/conversations/AB", status: 200, want: `{"id":"ab","epoch":0,"seq":0,"creator":"","createdAt":"0001-01-01T00:00:00Z","members":[],"messagesByEpoch":[]}`},
 		{method: "GET", target: "/conversations/ab", err: conversation.NewError(conversation.ConvoNotFound, "no"), status: 404, want: "ConvoNotFound"},
 		{method: "GET", target: "/conversations/a%20b", status: 400, want: "InvalidRequest"},
-		{method: "GET", target: "/node", status: 200, want: `{"name":"a","state":"ready","version":"v","actorsEnabled":true,"rolloutPercent":50,"activeActors":7,"ringVersion":9,"checks":{"database":"healthy","redis":"healthy","cluster":"3 members"}}`},
+		{method: "GET", target: "/node", status: 200, want: `{"name":"a","state":"ready","version":"v","actorsEnabled":true,"rolloutPercent":50,"activeActors":7,"ringVersion":9,"checks":{"database":"healthy","redis":"healthy","cluster":"3 members"},"subscriptions":0,"maxSubscriptions":0}`},
 		{method: "GET", target: "/cluster", status: 200, want: `{"node":"a","members":[],"ring":{"partitions":0,"version":0}}`},
 		{method: "GET", target: "/cluster/owner?convoId=AB", status: 200, want: `{"convoId":"ab","partition":5,"shouldOwn":"b","lease":null,"claim":null}`},
 		{method: "GET", target: "/cluster/owner", status: 400, want: "InvalidRequest"},

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 
-	"catbird/conversation"
 	"catbird/persistence"
 )
 
@@ -35,6 +34,15 @@ type Status struct {
 	Checks      Checks `json:"checks"`
 	// Private is true if the node admits only the accounts of GET /allowed.
 	Private bool `json:"private,omitempty"`
+	// InDrainDelay is true for DRAIN_DELAY after a drain, while load balancers may still send requests.
+	InDrainDelay bool `json:"inDrainDelay,omitempty"`
+	Clients
+}
+
+// Clients is the number of a node's subscriptions, and their limit. Both are 0 if they are unknown.
+type Clients struct {
+	Subscriptions    int `json:"subscriptions"`
+	MaxSubscriptions int `json:"maxSubscriptions"`
 }
 
 // Member is a node as another node sees it. The fields from Rollback on come from the node
@@ -55,6 +63,7 @@ type Member struct {
 	RingVersion  *uint64 `json:"ringVersion"`
 	Checks       *Checks `json:"checks"`
 	Private      bool    `json:"private,omitempty"`
+	Clients
 }
 
 // Ring describes the hash ring that assigns conversations to nodes.
@@ -114,18 +123,4 @@ func (a *API) getNode(r *http.Request) (int, any, error) {
 
 func (a *API) getCluster(r *http.Request) (int, any, error) {
 	return http.StatusOK, a.collectStatus(r.Context()), nil
-}
-
-func (a *API) getOwner(r *http.Request) (int, any, error) {
-	id, err := conversation.ParseConvoID(r.URL.Query().Get("convoId"))
-	if err != nil {
-		return 0, nil, err
-	}
-	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
-	defer cancel()
-	o, err := a.ownership(ctx, id)
-	if err != nil {
-		return 0, nil, err
-	}
-	return http.StatusOK, o, nil
 }

@@ -3,8 +3,11 @@ package admin
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"sync"
 	"time"
+
+	"catbird/conversation"
 )
 
 const (
@@ -61,14 +64,18 @@ func (a *API) requestStatuses(ctx context.Context) ClusterView {
 
 // setStatus sets the fields that only the node itself can provide.
 func (m *Member) setStatus(s Status) {
-	m.Rollback = s.Rollback
+	m.Rollback, m.Clients = s.Rollback, s.Clients
 	m.ActiveActors, m.RingVersion, m.Checks, m.Private = &s.ActiveActors, &s.RingVersion, &s.Checks, s.Private
 }
 
-// ownership returns the owner of a conversation according to the ring, the lease and the
+// getOwner returns the owner of a conversation according to the ring, the lease and the
 // database.
-func (a *API) ownership(ctx context.Context, convo string) (Ownership, error) {
+func (a *API) getOwner(ctx context.Context, r *http.Request) (Ownership, error) {
+	convo, err := conversation.ParseConvoID(r.URL.Query().Get("convoId"))
 	o := Ownership{Convo: convo}
+	if err != nil {
+		return o, err
+	}
 	claim, claimed, err := a.cfg.Store.Owner(ctx, convo)
 	if err != nil {
 		return o, fmt.Errorf("reading the claim of the conversation: %w", err)

@@ -23,7 +23,7 @@ func (a *API) newRoutes() http.Handler {
 	engine.UseEscapedPath = true      // an escaped slash does not separate segments
 	engine.UnescapePathValues = false // gin would turn "+" into a space
 	engine.Use(a.reportErrors)
-	// Status of the node.
+	// Status of the node, with its `subscriptions` and `maxSubscriptions`.
 	a.route(engine, "GET /node", a.getNode)
 	// What `catbirdctl status` needs: `did`, the public `url`, the largest `upload`, the `disk`, when a lack of space
 	// last deleted old data (`evictedAt`), and the recently used
@@ -39,11 +39,11 @@ func (a *API) newRoutes() http.Handler {
 	// differ: nodes with the same value have the same number.
 	a.route(engine, "GET /cluster", a.getCluster)
 	// Removes the finding that the named node has died.
-	a.route(engine, "DELETE /cluster/nodes/{name}", a.deleteNode)
+	a.route(engine, "DELETE /cluster/nodes/{name}", limited(a.deleteNode))
 	// For the parameter `convoId`, the node that `shouldOwn` the conversation, its `lease` in Redis, and its `claim` in
 	// the database. The claim is authoritative, and `null` if no node has the conversation in memory. The three can
 	// differ while a conversation moves. `leaseUnknown` is `true` if Redis did not respond.
-	a.route(engine, "GET /cluster/owner", a.getOwner)
+	a.route(engine, "GET /cluster/owner", limited(a.getOwner))
 	// `actorSystem` and `rolloutPercent`. During a [rollback](operations.md#turn-actors-off), `rollback` has its time `at`,
 	// whether it has `ended` for this node, and whether it is `unsaved` in the database.
 	a.route(engine, "GET /flags", a.getFlags)
@@ -55,8 +55,8 @@ func (a *API) newRoutes() http.Handler {
 	// node may answer from memory. Parameters: `limit` (1 to 1000, default 100), `cursor`.
 	a.route(engine, "GET /actors", a.getActors)
 	// Counts the node's client requests for `duration` (default `2s`, at most `1m`). The `total`, and the busiest
-	// `conversations` and `accounts`, have `requests`, `writes`, `errors`, and the `queue` of writes at the end. A
-	// conversation has an `owner` if actors serve it.
+	// `conversations` and `accounts`, have `requests`, `writes`, `errors`, their total `seconds` and `maxSeconds`, and the
+	// `queue` of writes at the end. A conversation has an `owner` if actors serve it.
 	a.route(engine, "GET /traffic", a.getTraffic)
 	// The settings that apply now, by name, without secrets.
 	a.route(engine, "GET /settings", a.getSettings)
@@ -80,7 +80,12 @@ func (a *API) newRoutes() http.Handler {
 	// `7d`.
 	a.route(engine, "GET /integrity", a.getIntegrity)
 	// Creator, members with unread counts, `leftAt` of former members, and the number of messages and commits by epoch.
-	a.route(engine, "GET /conversations/{convoId}", a.getConversation)
+	a.route(engine, "GET /conversations/{convoId}", limited(a.getConversation))
+	// The account's `devices`, what it has `used` of its `limits`, its `ban`, why it is `refused`, and its latest
+	// `conversations`. With the parameter `convoId`, it has only that conversation, and the account's `membership` in it.
+	a.route(engine, "GET /accounts/{did}", a.forAccount(a.getAccount))
+	// What only this node has about the account: the devices that are `connected`, and the last `pushes` to its devices.
+	a.route(engine, "GET /accounts/{did}/activity", a.forAccount(a.getActivity))
 	// A page of what is stored about the account. Parameter: `cursor`.
 	a.route(engine, "GET /exports/{did}", a.forAccount(a.getExport))
 	// Whether the server is `erasing` the account, with the `step` and `requestedAt`. After the erasure, `erasing` is
@@ -126,8 +131,8 @@ func (a *API) newRoutes() http.Handler {
 	a.route(engine, "POST /files/take", a.takeFiles)
 	// Counts the files that the database does not list. With their number as `delete` in the body, it deletes them.
 	a.route(engine, "POST /files/sweep", a.sweepFiles)
-	// Returns 202, and moves all conversations off the node. For the last ready node, it returns 400 unless the
-	// parameter `force` is `true`.
+	// Returns 202, and moves all conversations off the node. If no other node is ready, or the others lack room for its
+	// subscriptions, it returns 400 unless the parameter `force` is `true`.
 	a.route(engine, "POST /drain", a.postDrain)
 	// Undoes a drain. Returns 400 if the node is stopping.
 	a.route(engine, "DELETE /drain", a.deleteDrain)

@@ -60,15 +60,13 @@ type Forgotten struct {
 	Node string `json:"node"`
 }
 
-func (a *API) deleteNode(r *http.Request) (int, any, error) {
-	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
-	defer cancel()
+func (a *API) deleteNode(ctx context.Context, r *http.Request) (Forgotten, error) {
 	name := r.PathValue("name")
 	if err := a.cfg.Verdicts.Forget(ctx, name); err != nil {
-		return 0, nil, fmt.Errorf("forgetting a node: %w", err)
+		return Forgotten{}, fmt.Errorf("forgetting a node: %w", err)
 	}
 	a.log.Info("dead node forgotten", "node", name)
-	return http.StatusOK, Forgotten{name}, nil
+	return Forgotten{name}, nil
 }
 
 // Forget removes the finding that a node has died.

@@ -99,7 +99,7 @@ func (s *Sender) attempt(q *queue) {
 	r := s.post(s.stopped, q.current)
 	s.count(r.outcome, 1)
 	if r.err == nil || s.stopped.Err() == nil {
-		s.reporter.report(q.host, q.to.did, r)
+		s.reporter.report(q.host, q.to.did, q.to.device, r)
 	}
 	switch r.outcome {
 	case failed:

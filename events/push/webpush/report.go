@@ -3,6 +3,7 @@ package webpush
 import (
 	"fmt"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -39,8 +40,15 @@ func newReporter(cfg Config) *reporter {
 	return r
 }
 
-// report records the result of one request for account.
-func (r *reporter) report(host, account string, res result) {
+// report records the result of one request for a device of account.
+func (r *reporter) report(host, account, device string, res result) {
+	answer := push.Answer{DID: account, Device: device, At: time.Now().UTC(), Outcome: string(res.outcome)}
+	if res.err != nil {
+		answer.Error = strings.TrimSuffix(res.err.Error()+": "+res.reason, ": ")
+	}
+	if r.health != nil {
+		r.health.RecordAnswer(answer)
+	}
 	vendor := serviceOf(host)
 	r.responses.WithLabelValues(string(vendor), string(res.outcome)).Inc()
 	if r.health != nil && res.outcome != gone {

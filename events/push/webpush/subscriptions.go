@@ -48,7 +48,7 @@ func (s *Sender) Test(ctx context.Context, did, device string) (string, error) {
 	defer cancel()
 	r := s.post(call, m)
 	s.count(r.outcome, 1)
-	s.reporter.report(hostOf(m.target.Endpoint), did, r)
+	s.reporter.report(hostOf(m.target.Endpoint), did, device, r)
 	switch r.outcome {
 	case gone:
 		err = s.cfg.Store.EndPushSubscription(ctx, did, device, m.target.Endpoint)
