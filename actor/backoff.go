@@ -2,6 +2,7 @@ package actor
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"catbird/conversation"
@@ -21,6 +22,7 @@ const (
 type crashBackoff struct {
 	mu      sync.Mutex
 	crashes map[string]*crashHistory
+	total   atomic.Int64
 }
 
 // crashHistory holds the recent crashes of one conversation.
@@ -30,8 +32,12 @@ type crashHistory struct {
 	retryAt     time.Time
 }
 
+// Crashes returns how many actors have crashed.
+func (r *Registry) Crashes() int64 { return r.backoff.total.Load() }
+
 // record counts a crash of convo.
 func (b *crashBackoff) record(convo string, now time.Time) {
+	b.total.Add(1)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	c := b.crashes[convo]

@@ -18,8 +18,8 @@ type Jobs interface {
 type Versions struct {
 	Bans      BansVersion
 	Decisions DecisionsVersion
-	// Rollback is [Rollback.At], or zero if there is no rollback.
-	Rollback time.Time
+	// Rollback and ShareSetAt are [Share.Rollback] and [Share.SetAt].
+	Rollback, ShareSetAt time.Time
 	// PushSubscribed is true if any device has a push subscription.
 	PushSubscribed bool
 }

@@ -52,7 +52,7 @@ type Store interface {
 	LiveUploads
 	Exports
 	Jobs
-	Rollbacks
+	Shares
 	Operations
 }
 

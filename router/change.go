@@ -38,7 +38,7 @@ func (rt *Router) change(r *request, convoID, key string, command conversation.C
 			return conversation.Result{}, err
 		}
 	}
-	r.isChange = true
+	r.isChange, r.byActor = true, rt.config.UsesActor != nil && rt.config.UsesActor(convo)
 	rt.config.Traffic.Enqueue(r.source())
 	defer rt.config.Traffic.Dequeue(r.source())
 	result, err := rt.executeWithinQuota(r, change)

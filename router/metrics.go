@@ -25,7 +25,8 @@ type endpointMetrics struct {
 	op       conversation.Op
 	requests *prometheus.CounterVec
 	byStatus map[int]prometheus.Counter
-	duration prometheus.Observer
+	// actor and direct are for changes, and duration for all other requests.
+	duration, actor, direct prometheus.Observer
 }
 
 func newMetrics(reg prometheus.Registerer, table []endpoint, inFlight *inFlight) *metrics {
@@ -38,9 +39,9 @@ func newMetrics(reg prometheus.Registerer, table []endpoint, inFlight *inFlight)
 		errors:    map[conversation.Code]prometheus.Counter{},
 	}
 	durations := f.NewHistogramVec(prometheus.HistogramOpts{
-		Name: "http_request_duration_seconds", Help: "Duration of requests to the client API, from the request's header to the response.",
+		Name: "http_request_duration_seconds", Help: "Duration of requests to the client API, from the request's header to the response. A change of a conversation has the path actor or direct.",
 		Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30},
-	}, []string{"op"})
+	}, []string{"op", "path"})
 	errorCounts := f.NewCounterVec(prometheus.CounterOpts{
 		Name: "http_errors_total", Help: "Error responses of the client API, by error name.",
 	}, []string{"error"})
@@ -69,7 +70,11 @@ func newMetrics(reg prometheus.Registerer, table []endpoint, inFlight *inFlight)
 		ops = append(ops, e.op)
 	}
 	for _, op := range ops {
-		e := &endpointMetrics{op: op, requests: m.requests, byStatus: map[int]prometheus.Counter{}, duration: durations.WithLabelValues(string(op))}
+		e := &endpointMetrics{op: op, requests: m.requests, byStatus: map[int]prometheus.Counter{}, duration: durations.WithLabelValues(string(op), "none")}
+		e.actor, e.direct = e.duration, e.duration
+		if _, isChange := conversation.CommandOf(op); isChange {
+			e.actor, e.direct = durations.WithLabelValues(string(op), "actor"), durations.WithLabelValues(string(op), "direct")
+		}
 		for status := range statuses {
 			e.byStatus[status] = m.requests.WithLabelValues(string(op), strconv.Itoa(status))
 		}
@@ -78,9 +83,16 @@ func newMetrics(reg prometheus.Registerer, table []endpoint, inFlight *inFlight)
 	return m
 }
 
-func (e *endpointMetrics) observe(status int, duration time.Duration) {
-	e.count(status)
-	e.duration.Observe(duration.Seconds())
+func (e *endpointMetrics) observe(r *request, duration time.Duration) {
+	e.count(r.status)
+	switch {
+	case r.byActor:
+		e.actor.Observe(duration.Seconds())
+	case r.isChange:
+		e.direct.Observe(duration.Seconds())
+	default:
+		e.duration.Observe(duration.Seconds())
+	}
 }
 
 func (e *endpointMetrics) count(status int) {

@@ -35,6 +35,7 @@ type request struct {
 	repeated       bool   // the client says that a restore has lost this invitation
 	isCall         bool   // it arrived over a subscription, so it has no http and no writer
 	isChange       bool   // it was passed to the dispatcher
+	byActor        bool   // an actor served its conversation then
 	reserved       int64  // bytes reserved in inFlight
 
 	owner   [1]string         // the value of HeaderOwner, kept here to save an allocation
@@ -152,7 +153,10 @@ func (rt *Router) finish(r *request) {
 		rt.respondError(r, errPanic)
 	}
 	duration := rt.config.Clock().Sub(r.start)
-	rt.metrics.endpoints[r.endpoint.op].observe(r.status, duration)
+	rt.metrics.endpoints[r.endpoint.op].observe(r, duration)
+	if r.isChange && rt.config.ObserveChange != nil {
+		rt.config.ObserveChange(r.convo, r.byActor, duration, r.status >= http.StatusInternalServerError)
+	}
 	rt.countTraffic(r, r.err, duration)
 	level := slog.LevelDebug
 	if r.err != nil || duration >= slowRequest {

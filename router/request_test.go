@@ -489,8 +489,8 @@ func TestMetrics(t *testing.T) {
 	if n := testutil.CollectAndCount(e.reg, "http_errors_total"); n != len(xrpc.Statuses) {
 		t.Errorf("%d series of errors, want one for each of %d codes", n, len(xrpc.Statuses))
 	}
-	if n := testutil.CollectAndCount(e.reg, "http_request_duration_seconds"); n != len(endpoints())+2 { // with check_link and unknown
-		t.Errorf("%d series of durations, want one for each operation", n)
+	if n := testutil.CollectAndCount(e.reg, "http_request_duration_seconds"); n != len(endpoints())+2+2*len(conversation.Commands()) { // with check_link and unknown
+		t.Errorf("%d series of durations, want one for each operation, and one for each path of a change", n)
 	}
 }
 

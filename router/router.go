@@ -150,6 +150,10 @@ type Config struct {
 	// OwnerName returns the name of the node that probably owns a conversation, for [HeaderOwner].
 	// It must not block. If it is nil or returns "", responses name no owner.
 	OwnerName func(convo string) string
+	// UsesActor reports whether an actor serves a conversation. ObserveChange is called after the response to each
+	// change that has reached the Dispatcher. Neither may block, and each may be nil.
+	UsesActor     func(convo string) bool
+	ObserveChange func(convo string, byActor bool, took time.Duration, failed bool)
 	// MessageRecords reports whether the store may contain idempotency records of messages. If so,
 	// each message with a key is looked up before it is stored. Nil means never.
 	MessageRecords func() bool

@@ -39,7 +39,7 @@ func (n adminNode) List(limit int, cursor string) (page []admin.Actor, next stri
 
 // Status implements [admin.Cluster].
 func (n adminNode) Status(ctx context.Context) admin.Status {
-	flags, checks := n.rollback.Flags(), n.checks(ctx)
+	flags, checks := n.share.Flags(), n.checks(ctx)
 	return admin.Status{
 		Name: n.cfg.Cluster.NodeName, State: n.announcedState().String(), Version: n.version,
 		ActorsEnabled: flags.ActorSystem, RolloutPercent: flags.RolloutPercent, ActiveActors: n.cluster.Actors.Active(),

@@ -16,7 +16,7 @@ import (
 
 // signals wake the jobs that must not wait for their interval.
 type signals struct {
-	bans, rollback, record, bucketRecord, erasures, expiredFiles jobs.Signal
+	bans, share, record, bucketRecord, erasures, expiredFiles jobs.Signal
 }
 
 // buildJobs lists the periodic work of a node. The jobs start when the node is ready.
@@ -32,7 +32,9 @@ func (s *Server) buildJobs(o Options) (err error) {
 		// subscription before a message is due for its notification.
 		{Name: "read_versions", Every: interval * 4 / 5, Run: s.readVersions},
 		{Name: "read_bans", Every: reread, Delay: reread, Wake: &wake.bans, Run: m.gate.Refresh},
-		{Name: "apply_rollback", Every: reread, Delay: reread, Timeout: time.Minute, Wake: &wake.rollback, Run: s.rollback.Sync},
+		{Name: "apply_share", Every: reread, Delay: reread, Timeout: time.Minute, Wake: &wake.share, Run: s.share.Sync},
+		{Name: "judge_rollout", Every: interval, Timeout: time.Minute, If: s.judge.HasWork, Step: s.judge.Step},
+		{Name: "find_duplicate_epochs", OnePerCluster: true, Every: 6 * interval, Timeout: time.Minute, If: s.judge.IsActive, Run: s.judge.FindDuplicates},
 		{Name: "keep_record", Off: record.IsEmpty(), Every: interval, Timeout: time.Minute, If: record.IsDue, Wake: &wake.record, Run: record.Sync},
 		{
 			Name: "keep_record_in_bucket", Off: bucketRecord.IsEmpty(), Every: interval, Timeout: time.Minute,
@@ -68,8 +70,8 @@ func (s *Server) readVersions(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !s.rollback.IsCurrent(v.Rollback) {
-		s.wake.rollback.Fire()
+	if !s.share.IsCurrent(v) {
+		s.wake.share.Fire()
 	}
 	if !s.hasCurrentBans(ctx, v) {
 		s.wake.bans.Fire()

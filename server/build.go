@@ -19,7 +19,6 @@ import (
 	"catbird/router"
 	"catbird/router/admin"
 	"catbird/server/erasure"
-	"catbird/server/rollback"
 	"catbird/server/telemetry"
 )
 
@@ -90,16 +89,13 @@ func (s *Server) build(ctx context.Context, o Options) error {
 		return err
 	}
 	s.diagnosis = newDiagnosis(s, log)
-	s.rollback = rollback.New(rollback.Config{
-		Node: s.cfg.Cluster.NodeName, Enabled: bool(s.cfg.Actors.Enable), Store: s.store,
-		Flags: s.cluster.Dispatcher.Flags, SetFlags: s.cluster.SetFlags, Logger: s.log,
-	})
+	s.buildRollout(o)
 	if err := s.buildJobs(o); err != nil {
 		return err
 	}
 	node := adminNode{s}
 	s.admin = admin.New(admin.Config{
-		Flags: s.rollback, Actors: node, Cluster: node, Store: store, CheckDatabase: s.checkDatabase, Logger: log,
+		Flags: s.share, Rollouts: s.share, Actors: node, Cluster: node, Store: store, CheckDatabase: s.checkDatabase, Logger: log,
 		Drain: s.requestDrain, Undrain: s.undrain,
 		Erasures: s.store, ErasureRequested: s.erasureRequested, Unrecorded: s.record.Unsaved,
 		Service:    s.describeService,

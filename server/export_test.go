@@ -11,5 +11,5 @@ func (s *Server) ReadVersions(ctx context.Context) error { return s.readVersions
 // IsIdle reports whether ReadVersions would wake no job.
 func (s *Server) IsIdle(ctx context.Context) bool {
 	v, err := s.store.Versions(ctx)
-	return err == nil && s.rollback.IsCurrent(v.Rollback) && s.hasCurrentBans(ctx, v)
+	return err == nil && s.share.IsCurrent(v) && s.hasCurrentBans(ctx, v)
 }

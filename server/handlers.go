@@ -73,6 +73,8 @@ func (s *Server) buildAPI(log *slog.Logger, o Options) error {
 		RateLimit: s.cfg.Limits.RateRPS, RateBurst: s.cfg.Limits.RateBurst, TrustedProxies: proxies, BehindProxy: s.cfg.Site.ProxyPort != 0,
 		Draining:         func() bool { return s.State() >= Leaving },
 		OwnerName:        s.cluster.Dispatcher.OwnerName,
+		UsesActor:        s.cluster.Dispatcher.UsesActor,
+		ObserveChange:    s.judge.Observe,
 		MessageRecords:   func() bool { return !s.noMessageRecords.Load() },
 		ErasureRequested: s.erasureRequested,
 		WebPush:          s.push.webPush,

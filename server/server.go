@@ -25,7 +25,7 @@ import (
 	"catbird/server/eviction"
 	"catbird/server/files"
 	"catbird/server/jobs"
-	"catbird/server/rollback"
+	"catbird/server/rollout"
 	"catbird/server/telemetry"
 )
 
@@ -83,7 +83,8 @@ type Server struct {
 	record      *decisions.Keeper
 	recorded    bool // the record has a place
 	moderator   *moderator
-	rollback    *rollback.Keeper
+	share       *rollout.Keeper
+	judge       *rollout.Judge
 	jobs        *jobs.Runner
 	wake        signals
 	probe       *dbProbe

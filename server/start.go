@@ -85,8 +85,11 @@ func (s *Server) start(ctx context.Context) error {
 			return
 		}
 		s.jobs.Run(run)
-		if err := s.rollback.Save(context.WithoutCancel(run)); err != nil {
+		if err := s.share.Save(context.WithoutCancel(run)); err != nil {
 			s.log.Warn("the node stops before it has stored the rollback", "error", err)
+		}
+		if err := s.judge.Report(context.WithoutCancel(run)); err != nil {
+			s.log.Warn("the node stops before it has added its measurements to the rollout", "error", err)
 		}
 	})
 	return nil
@@ -97,13 +100,13 @@ func (s *Server) join(ctx context.Context) error {
 	if err := migrateWithRetry(ctx, s.db, s.log); err != nil {
 		return err
 	}
-	if err := s.loadRollback(ctx); err != nil { // before other nodes can hand conversations to this one
+	if err := s.loadShare(ctx); err != nil { // before other nodes can hand conversations to this one
 		return err
 	}
 	if err := s.cluster.Start(ctx); err != nil {
 		return err
 	}
-	if err := s.loadRollback(ctx); err != nil { // again, now that other nodes can be asked
+	if err := s.loadShare(ctx); err != nil { // again, now that other nodes can be asked
 		return err
 	}
 	if err := s.loadBans(ctx); err != nil {
@@ -153,14 +156,14 @@ func migrateWithRetry(ctx context.Context, store database, log *slog.Logger) err
 	return err
 }
 
-// loadRollback applies a rollback that the database or another node has. It retries until ctx is done.
-func (s *Server) loadRollback(ctx context.Context) error {
+// loadShare applies the stored share, or a rollback that another node has. It retries until ctx is done.
+func (s *Server) loadShare(ctx context.Context) error {
 	return retry(ctx, func() error {
 		// Ask the other nodes before reading the database. In the other order, a node could store its rollback between
 		// the two steps, and neither step would find it.
-		return s.rollback.Load(ctx, s.peerStatuses(ctx, func(m membership.Member) bool { return !m.ActorsEnabled }))
+		return s.share.Load(ctx, s.peerStatuses(ctx, func(m membership.Member) bool { return !m.ActorsEnabled }))
 	}, func(err error, wait time.Duration) {
-		s.log.Warn("cannot read whether actors were rolled back: trying again", "wait", wait, "error", err)
+		s.log.Warn("cannot read the share of the actors: trying again", "wait", wait, "error", err)
 	})
 }
 

@@ -52,8 +52,10 @@ updateStrategy:
 actors:
   # Serve conversations through actors (ENABLE_ACTOR_SYSTEM).
   enabled: true
-  # Percentage of conversations that actors serve (ACTOR_ROLLOUT_PERCENT).
+  # Percentage of conversations that actors serve (ACTOR_ROLLOUT_PERCENT), unless a rollout or catbirdctl has stored one.
   rolloutPercent: 100
+  # Turn actors on in steps, once (ACTOR_ROLLOUT_PLAN): `default`, or steps such as `10:24h,50:48h,100:7d`.
+  rolloutPlan: ""
 
 canary:
   # Add canary nodes with a different image, flags or settings.

@@ -109,7 +109,7 @@ tests: {tokensSecret: accounts}`,
 actors: {enabled: false}
 canary: {enabled: true, replicas: 2, tag: v9, actors: {rolloutPercent: 25}, config: {LOG_LEVEL: debug, LEASE_TTL: 5s, MAX_MEMBERS: 50}}
 config: {LEASE_TTL: 5s, MAX_MEMBERS: 60, ACTOR_MAX: 10000000, RATE_LIMIT_RPS: 0.5, ENFORCE_LXM: true}`,
-	"partition": `{updateStrategy: {partition: 2}, actors: {rolloutPercent: 5}}`,
+	"partition": `{updateStrategy: {partition: 2}, actors: {rolloutPercent: 5, rolloutPlan: "10:24h,100:7d"}}`,
 	"autoscaled": `
 autoscaling: {enabled: true, minReplicas: 4, subscriptions: 5000, activeActors: 50000, extraMetrics: [{type: Resource, resource: {name: memory, target: {type: Utilization, averageUtilization: 80}}}]}
 podDisruptionBudget: {maxUnavailable: "", minAvailable: "66%"}`,

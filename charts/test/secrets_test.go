@@ -85,7 +85,7 @@ func TestNotesListMissingSettings(t *testing.T) {
 		"updateStrategy: {partition: 2}":        "catbird-0 to catbird-1 are not updated",
 		"config: {REQUEST_TIMEOUT: 1m30s}":      "A request may take 1m30s (config.REQUEST_TIMEOUT), but a stopping node waits for at most 35 s",
 		"config: {BACKUP_DAYS: 90d}":            "do nothing: BACKUP_DAYS.",
-		"extraEnv: [{name: ALERT_URL}]":         "do nothing: ALERT_URL.",
+		"extraEnv: [{name: HEARTBEAT_URL}]":     "do nothing: HEARTBEAT_URL.",
 		"config: {REQUEST_TIMEOUT: 2 minutes}":  "A request may take 2 minutes",
 		"check: {enabled: false}":               "CatbirdDuplicateEpochs cannot fire",
 		"canary: {enabled: true, partition: 1}": "catbird-canary-0 to catbird-canary-0 are not updated",

@@ -22,6 +22,7 @@ var invalidValues = []struct{ values, text string }{
 	{`replicas: "3"`, "/replicas"},
 	{`replicas: 0`, "/replicas"},
 	{`actors: {rolloutPercent: 101}`, "/actors/rolloutPercent"},
+	{`actors: {rolloutPlan: true}`, "/actors/rolloutPlan"},
 	{`actors: {enabled: "on"}`, "/actors/enabled"},
 	{`config: {LEASE_TLL: 5s}`, "LEASE_TLL"},
 	{`config: {NODE_NAME: a}`, "NODE_NAME"},

@@ -120,7 +120,7 @@ func differences(nodes []Node) (found []Finding) {
 	if text := describeGroups(nodes, flags); text != "" {
 		found = append(found, Finding{
 			Kind: Flags, Text: "The flags differ: " + text + ".",
-			Advice: "Unless this is a canary, make them equal with catbirdctl flags set --all, and in the settings.",
+			Advice: "Unless this is a canary, make them equal with catbirdctl flags set --all, and in ENABLE_ACTOR_SYSTEM.",
 		})
 	}
 	if text := describeGroups(nodes, func(n Node) string { return n.Version }); text != "" {

@@ -28,7 +28,7 @@ func (getFlagsCmd) Run(ctx context.Context, t *tool) error {
 type setFlagsCmd struct {
 	ActorSystem *config.Switch `name:"actor-system" help:"Whether actors serve conversations: true or false."`
 	Rollout     *int           `name:"rollout-percent" help:"Percentage of conversations that actors serve, 0 to 100."`
-	All         bool           `name:"all" help:"Change the flags of all nodes, one after another, up to the first that fails. With --actor-system=false, this is a rollback: it goes to all nodes at once, and holds for restarted and new nodes until --all turns actors on."`
+	All         bool           `name:"all" help:"Change the flags of all nodes, one after another, up to the first that fails. A percentage is stored for restarted and new nodes. With --actor-system=false or 0 percent, this is a rollback: it goes to all nodes at once, and holds until --all turns actors on."`
 }
 
 // Run changes the flags and shows the result.
@@ -64,7 +64,7 @@ func (c *setFlagsCmd) setAll(ctx context.Context, t *tool) error {
 	}
 	change := admin.FlagChange{ActorSystem: (*bool)(c.ActorSystem), RolloutPercent: c.Rollout, All: time.Now()}
 	// The nodes of a step are changed at once. No slow node may hold up a rollback, and no absent one the members.
-	isRollback := c.ActorSystem != nil && !bool(*c.ActorSystem)
+	isRollback := change.IsRollback()
 	steps := append(slices.Collect(slices.Chunk(members, 1)), absent)
 	if isRollback {
 		steps = [][]admin.Member{slices.Concat(members, absent)}

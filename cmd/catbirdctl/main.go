@@ -32,6 +32,7 @@ const (
 	exitCheckFailed = 1 // a check or test failed
 	exitFailure     = 2
 	exitUnreachable = 3
+	exitUnderWay    = 4 // a rollout has not ended
 )
 
 // The defaults of --timeout.
@@ -63,6 +64,8 @@ type cli struct {
 	Tail    tailCmd    `cmd:"" help:"Print the events of an account as they happen."`
 	Export  exportCmd  `cmd:"" help:"Print what is stored about an account, one JSON object per line."`
 	Erase   eraseCmd   `cmd:"" help:"Erase an account: it leaves all conversations, and its messages, files, devices and sessions are deleted."`
+
+	Rollout rolloutCmd `cmd:"" help:"Turn actors on in steps, and show how they compare with the direct path."`
 
 	Top      topCmd      `cmd:"" help:"Show the busiest conversations and accounts of the cluster, live, with their rates, latencies, owners and queues."`
 	Settings settingsCmd `cmd:"" help:"Show the settings that apply on each node now, without secrets."`
@@ -146,6 +149,9 @@ func run(args []string, s streams, exit func(int)) int {
 	err = command.Run()
 	if errors.Is(err, errCheckFailed) {
 		return exitCheckFailed
+	}
+	if errors.Is(err, errUnderWay) {
+		return exitUnderWay
 	}
 	if _, unreachable := errors.AsType[*admin.UnreachableError](err); unreachable {
 		err = t.target.explain(err)

@@ -211,7 +211,7 @@ func TestRollbackIsStoredWhenTheDatabaseReturns(t *testing.T) {
 // startPolling starts a node with actors that reads the rollback often.
 func startPolling(t *testing.T, options ...harness.Option) *harness.Node {
 	return harness.StartWithOptions(t, server.Options{
-		Config: harness.Settings(append(options, harness.Actors(true))...), Logger: harness.Logger(t), ModerationInterval: 20 * time.Millisecond,
+		Config: harness.Settings(append([]harness.Option{harness.Actors(true)}, options...)...), Logger: harness.Logger(t), ModerationInterval: 20 * time.Millisecond,
 	})
 }
 

@@ -33,7 +33,7 @@ type statusCmd struct {
 	Notify    bool   `name:"notify" xor:"alert" help:"Also send new and ended problems to ALERT_URL, and call HEARTBEAT_URL if there is no problem."`
 	TestAlert bool   `name:"test-alert" xor:"alert" help:"Only send a test message to ALERT_URL."`
 	StateFile string `name:"state-file" placeholder:"FILE" help:"Where --notify remembers the problems that it has sent. The default is /var/lib/catbird-status/sent.json, or in the container DATA_DIR/upkeep/sent.json."`
-	Urgent    bool   `name:"urgent" help:"Check only the server, its cluster, its crashes, the reports and early deletions, and do not call HEARTBEAT_URL."`
+	Urgent    bool   `name:"urgent" help:"Check only the server, its cluster, its crashes, the rollout, the reports and early deletions, and do not call HEARTBEAT_URL."`
 }
 
 // Run checks the installation.

@@ -590,6 +590,20 @@ tests:
     eval_time: 20m
     exp_samples:
     - {labels: '{alertname="CatbirdActorsBypassed"}', value: 1}
+- name: 'the rollout has turned actors off'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'actor_rollout_failed{job="catbird",instance="a",criterion="errors"}'
+    values: '0x60'
+  - series: 'actor_rollout_failed{job="catbird",instance="a",criterion="latency"}'
+    values: '0x10 1x50'
+  promql_expr_test:
+  - expr: count by (alertname, criterion) (ALERTS{alertstate="firing"})
+    eval_time: 7m
+    exp_samples:
+    - {labels: '{alertname="CatbirdRolloutFailed",criterion="latency"}', value: 1}
 - name: 'actors are on for some conversations'
   interval: 30s
   input_series:

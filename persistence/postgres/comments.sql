@@ -85,7 +85,11 @@ Until a node starts with `PRIVATE_SERVICE=false`.';
 
 COMMENT ON TABLE catbird_rollback IS
 'When actors were turned off on all nodes, and the nodes that have since started with `ENABLE_ACTOR_SYSTEM=false`.
-Until `catbirdctl flags set --all` turns actors on.';
+Until `catbirdctl flags set --all` turns actors on, or a rollout starts.';
+
+COMMENT ON TABLE catbird_rollout IS
+'The share of the conversations that actors serve, and the progress and measurements of the latest rollout.
+Forever. One row.';
 
 COMMENT ON TABLE catbird_push_key IS
 'The key with which all nodes sign Web Push requests, including its private half.

@@ -22,6 +22,6 @@ func (s *Store) Versions(ctx context.Context) (persistence.Versions, error) {
 	return s.one[persistence.Versions](ctx, "read the versions", Read, `
 		SELECT coalesce((SELECT version FROM catbird_versions WHERE name = 'catbird_bans'), 0),
 			coalesce((SELECT version FROM catbird_versions WHERE name = 'catbird_decisions'), 0),
-			(SELECT began_at FROM catbird_rollback WHERE node = ''),
+			(SELECT began_at FROM catbird_rollback WHERE node = ''), (SELECT set_at FROM catbird_rollout),
 			(SELECT account FROM catbird_push_subscriptions ORDER BY account LIMIT 1) IS NOT NULL`, nil)
 }

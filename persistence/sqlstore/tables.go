@@ -257,6 +257,7 @@ var otherTables = []table{
 	{name: "catbird_private_service"},
 	{name: "catbird_push_key"},
 	{name: "catbird_rollback"},
+	{name: "catbird_rollout"},
 	{name: "catbird_stamp_key"},
 	{name: "catbird_stray_files"},
 	{name: "catbird_upload_bytes"},

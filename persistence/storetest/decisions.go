@@ -14,6 +14,8 @@ var decisionTests = []test{
 	{name: "PrivateServiceIsRecorded", ownStore: true, run: privateServiceIsRecorded},
 	{name: "AllowListIsMadeOfDecisions", ownStore: true, run: allowListIsMadeOfDecisions},
 	{name: "RollbackEndsForOneNodeOrAll", ownStore: true, run: rollbackEndsForOneNodeOrAll},
+	{name: "ShareIsSwappedOnce", ownStore: true, run: shareIsSwappedOnce},
+	{name: "DuplicateEpochsAreFound", ownStore: true, run: duplicateEpochsAreFound},
 	{name: "AllowListAdmitsVisitors", ownStore: true, run: allowListAdmitsVisitors},
 	{name: "LiveUploadsAreListed", ownStore: true, run: liveUploadsAreListed},
 	{name: "RecordLocation", ownStore: true, run: recordLocation},

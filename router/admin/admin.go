@@ -18,10 +18,11 @@ import (
 
 // Config configures an API. All fields are required.
 type Config struct {
-	Flags   FlagStore
-	Actors  Actors
-	Store   Store
-	Cluster Cluster
+	Flags    FlagStore
+	Rollouts Rollouts
+	Actors   Actors
+	Store    Store
+	Cluster  Cluster
 	// Verdicts finds what is wrong with the cluster.
 	Verdicts Verdicts
 	// Service describes what the node offers to its users. It must not block.

@@ -48,9 +48,15 @@ func (a *API) newRoutes() http.Handler {
 	// whether it has `ended` for this node, and whether it is `unsaved` in the database.
 	a.route(engine, "GET /flags", a.getFlags)
 	// Changes the given flags. Returns when the node has released the conversations that actors no longer serve. With the
-	// parameter `all`, `actorSystem` also starts or ends a rollback. Set `all` to the current time in RFC 3339, and pass
-	// the same value to every node.
+	// parameter `all`, it stores `rolloutPercent`, and can start or end a rollback. Set `all` to the current time in
+	// RFC 3339, and pass the same value to every node.
 	a.route(engine, "PUT /flags", a.putFlags)
+	// The [rollout](migration.md#turn-actors-on): its `state` (`none`, `running`, `held`, `paused`, `done`, `aborted` or
+	// `rolledBack`) with a `reason`, the stored `percent`, the `steps`, the current `step` from 1 with its `secondsLeft`,
+	// the measurements of `actors` and `direct`, the `criteria`, `duplicateEpochs`, and a `history`.
+	a.route(engine, "GET /rollout", a.getRollout)
+	// Applies the body's `action`: `start`, which can have `steps`, `pause`, `resume`, `advance` or `reset`.
+	a.route(engine, "POST /rollout", a.postRollout)
 	// The conversations in the node's memory. Each has the number of requests in its `mailbox`, and is `trusted` if the
 	// node may answer from memory. Parameters: `limit` (1 to 1000, default 100), `cursor`.
 	a.route(engine, "GET /actors", a.getActors)

@@ -24,9 +24,14 @@ type Flags struct {
 type FlagChange struct {
 	ActorSystem    *bool `json:"actorSystem,omitempty"`
 	RolloutPercent *int  `json:"rolloutPercent,omitempty"`
-	// All is the time of a command that sends this change to all nodes, or zero. With it, ActorSystem also starts or
-	// ends a [Rollback]. It is sent as a parameter.
+	// All is the time of a command that sends this change to all nodes, or zero. With it, RolloutPercent is stored,
+	// and the change can start or end a [Rollback]. It is sent as a parameter.
 	All time.Time `json:"-"`
+}
+
+// IsRollback reports whether the change leaves no conversation to the actors.
+func (c FlagChange) IsRollback() bool {
+	return c.ActorSystem != nil && !*c.ActorSystem || c.RolloutPercent != nil && *c.RolloutPercent == 0
 }
 
 // Rollback is a command that has turned actors off on all nodes, as one node sees it. It also applies to

@@ -51,7 +51,8 @@ type Database struct {
 // Actors configures the actor system.
 type Actors struct {
 	Enable         Switch        `name:"enable-actor-system" env:"ENABLE_ACTOR_SYSTEM" default:"false" help:"Serve conversations from memory, through actors: true, 1, false or 0. If false, every request uses the database directly."`
-	RolloutPercent int           `name:"actor-rollout-percent" env:"ACTOR_ROLLOUT_PERCENT" default:"100" help:"Percentage of conversations that actors serve, selected by a hash of the id."`
+	RolloutPercent int           `name:"actor-rollout-percent" env:"ACTOR_ROLLOUT_PERCENT" default:"100" help:"Percentage of conversations that actors serve, selected by a hash of the id. A percentage that flags set --all or a rollout has stored replaces it."`
+	Plan           string        `name:"actor-rollout-plan" env:"ACTOR_ROLLOUT_PLAN" help:"Start a rollout, unless one has ever started or actors are off: default, or steps such as 10:24h,50:48h,100:7d."`
 	IdleTimeout    time.Duration `name:"actor-idle-timeout" env:"ACTOR_IDLE_TIMEOUT" default:"24h" help:"Remove a conversation from memory after this time without requests."`
 	Max            int           `name:"actor-max" env:"ACTOR_MAX" default:"100000" help:"Maximum number of conversations in memory. Beyond it, the least recently used ones are removed."`
 	MailboxSize    int           `name:"actor-mailbox-size" env:"ACTOR_MAILBOX_SIZE" default:"1024" help:"Maximum number of requests that wait for one conversation. Further ones get 503 MailboxFull."`

@@ -120,6 +120,9 @@ func (c *Config) validateDatabase() error {
 
 func (c *Config) validateActors() error {
 	a := c.Actors
+	if _, err := ParsePlan(a.Plan); a.Plan != "" && err != nil {
+		return fmt.Errorf("ACTOR_ROLLOUT_PLAN: %w", err)
+	}
 	return cmp.Or(
 		checkRange("ACTOR_ROLLOUT_PERCENT", a.RolloutPercent, 0, 100),
 		checkDuration("ACTOR_IDLE_TIMEOUT", a.IdleTimeout, time.Millisecond, 0),

@@ -71,6 +71,7 @@ func (c *Checker) Run(ctx context.Context) (r Report) {
 		r.add(ok("server", "Catbird %s is running.", state.Version))
 		r.add(checkHealth(state.Checks)...)
 		r.add(checkReports(ctx, node))
+		r.add(checkRollout(ctx, node)...)
 		r.add(checkEvictions(service.EvictedAt)...) // This check is urgent, because a restart erases the time.
 		if c.Urgent {
 			break

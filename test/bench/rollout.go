@@ -1,11 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"runtime/debug"
 	"slices"
 	"sync"
@@ -14,6 +14,7 @@ import (
 
 	catbird "catbird/clients/go"
 	"catbird/internal/ctxwait"
+	"catbird/router/admin"
 	"catbird/test/harness"
 )
 
@@ -23,14 +24,13 @@ const chartPause = 5 * time.Second
 // rollout is three nodes under the everyday load that take the steps of docs/migration.md.
 type rollout struct {
 	everyday
-	meter      meter
 	restarting atomic.Value // the name of the node that gets no new connections
 }
 
-// rolloutSteps checks the success criteria of docs/migration.md at each step, from the nodes' own metrics.
+// rolloutSteps reports the nodes' own verdict at each step of a plan.
 func (s *suite) rolloutSteps(ctx context.Context) (results []result, err error) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // like catbirdctl load
-	settings := []string{actorsOff, "DRAIN_DELAY=" + shortened(chartPause).String()}
+	settings := []string{"ACTOR_ROLLOUT_PERCENT=0", "DRAIN_DELAY=" + shortened(chartPause).String()}
 	r := &rollout{dir: s.dir, layout: layout{nodes: 3, settings: settings}}
 	transport := catbird.NewTransport()
 	transport.Proxy, transport.DialContext = nil, r.dial
@@ -56,31 +56,27 @@ func (s *suite) rolloutSteps(ctx context.Context) (results []result, err error) 
 	return results, errors.Join(err, r.verify(ctx))
 }
 
-type rolloutStep struct {
-	name    string
-	percent int
-	restart bool
-}
-
+// run ends each step by a command, because its own evidence would take many minutes at this rate.
 func (r *rollout) run(ctx context.Context, window time.Duration) (results []result, err error) {
+	send := func(action string) func(context.Context) error {
+		return func(ctx context.Context) error {
+			_, err := r.bed.Admin(nodeNames[0]).ControlRollout(ctx, admin.RolloutCommand{Action: action})
+			return err
+		}
+	}
 	ctxwait.Sleep(ctx, shortened(warmUp))
-	if _, err := r.meter.take(ctx, r.bed.Nodes()); err != nil {
-		return nil, err
-	}
-	steps := []rolloutStep{
-		{name: "actors off"},
-		{name: "10 %", percent: 10},
-		{name: "50 %", percent: 50},
-		{name: "100 %", percent: 100},
-		{name: "rolling restart", percent: 100, restart: true},
-		{name: "rollback"},
-	}
-	for _, step := range steps {
-		if err := r.take(ctx, step); err != nil {
+	r.takeSample(0)
+	for _, step := range []struct {
+		name string
+		take func(context.Context) error
+	}{
+		{"10 %", send("start")}, {"50 %", send("advance")}, {"100 %", send("advance")}, {"rolling restart", r.restartAll}, {"rollback", r.rollBack},
+	} {
+		if err := step.take(ctx); err != nil {
 			return nil, fmt.Errorf("%s: %w", step.name, err)
 		}
-		ctxwait.Sleep(ctx, window)
-		row, err := r.check(ctx, step.name, step.percent > 0)
+		ctxwait.Sleep(ctx, 2*window) // the verdict lags by a round
+		row, err := r.check(ctx, step.name)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", step.name, err)
 		}
@@ -89,13 +85,36 @@ func (r *rollout) run(ctx context.Context, window time.Duration) (results []resu
 	return results, nil
 }
 
-// take applies a step to one node after the other.
-func (r *rollout) take(ctx context.Context, step rolloutStep) error {
-	if !step.restart {
-		return r.setRollout(ctx, step.percent)
+// check returns the verdict on the current step, and what the clients have seen since its last call.
+func (r *rollout) check(ctx context.Context, step string) (result, error) {
+	v, err := r.bed.Admin(nodeNames[0]).Rollout(ctx)
+	actors, actorsErr := r.sumMetric("actor_registry_active_actors")
+	clients := r.takeSample(0)
+	p95, notes := clients.SendP95, ""
+	if v.IsUnderWay() {
+		p95 = v.Actors.P95
+		for _, c := range v.Criteria {
+			notes += fmt.Sprintf("%s %s/%s %s, ", c.Name, c.Actors, cmp.Or(c.Direct, "-"), c.Verdict)
+		}
 	}
-	for _, n := range r.bed.Nodes() {
-		if err := r.restart(ctx, n); err != nil {
+	missed := slices.ContainsFunc(v.Criteria, func(c admin.Criterion) bool { return c.Verdict == admin.CriterionMissed })
+	return result{
+		Name: step + ", P95 in ms", Catbird: fmt.Sprintf("%.1f", p95), Target: fmt.Sprint("< ", maxSendP95),
+		Valid:  v.State != admin.RolloutRolledBack && float64(clients.Failed) < maxErrorShare*clients.Operations,
+		Missed: missed || !(p95 > 0 && p95 < maxSendP95) || v.IsUnderWay() != (actors > 0),
+		Notes:  fmt.Sprintf("%s%.0f actors; clients: P95 of a send %.1f ms, %d errors %s%s", notes, actors, clients.SendP95, clients.Failed, clients.Error, v.Reason),
+	}, errors.Join(err, actorsErr)
+}
+
+// restartAll restarts one node after the other, at the pace of the chart.
+func (r *rollout) restartAll(ctx context.Context) error {
+	for _, name := range r.bed.Names() {
+		r.restarting.Store(name)
+		_, err := r.bed.Stop(ctx, name)
+		if err == nil {
+			_, err = r.bed.Start(ctx, harness.NodeConfig{Name: name, Env: r.env})
+		}
+		if r.restarting.Store(""); err != nil {
 			return err
 		}
 		ctxwait.Sleep(ctx, shortened(chartPause))
@@ -103,42 +122,9 @@ func (r *rollout) take(ctx context.Context, step rolloutStep) error {
 	return nil
 }
 
-// check applies the criteria to the time since its last call. Its search for duplicate epochs reads all logs, which
-// an operator does only every few days. So the errors during that search count, but the latencies do not.
-func (r *rollout) check(ctx context.Context, step string, hasActors bool) (result, error) {
-	got, meterErr := r.meter.take(ctx, r.bed.Nodes())
-	clients, p95 := r.takeSample(0), got.p95()
-	actors, actorsErr := r.sumMetric("actor_registry_active_actors")
-	integrity, err := r.bed.Admin(nodeNames[0]).Integrity(ctx, "")
-	during, duringErr := r.meter.take(ctx, r.bed.Nodes())
-	got.errors, clients.Failed = got.errors+during.errors, clients.Failed+r.takeSample(0).Failed
-	for labels, count := range got.failed {
-		fmt.Fprintf(os.Stderr, "  %s: %.0f errors with %s\n", step, count, labels)
-	}
-	return result{
-		Name: step + ", P95 in ms", Catbird: fmt.Sprintf("%.1f", p95), Target: fmt.Sprint("< ", maxSendP95),
-		Valid:  integrity.DuplicateEpochs.Count == 0 && max(got.errors, float64(clients.Failed)) < maxErrorShare*got.requests,
-		Missed: !(p95 < maxSendP95) || hasActors != (actors > 0),
-		Notes: fmt.Sprintf("%d duplicate epochs, %.0f errors in %.0f requests, %.0f actors; clients: P95 of a send %.1f ms, %d errors %s",
-			integrity.DuplicateEpochs.Count, got.errors, got.requests, actors, clients.SendP95, clients.Failed, clients.Error),
-	}, errors.Join(err, meterErr, actorsErr, duringErr)
-}
-
-// restart replaces a node with one that has actors on. It reads the metrics of the old one for as long as that responds.
-func (r *rollout) restart(ctx context.Context, n *harness.Node) error {
-	r.restarting.Store(n.Name)
-	defer r.restarting.Store("")
-	var reader sync.WaitGroup
-	reader.Go(func() {
-		for r.meter.read(ctx, n) == nil {
-			ctxwait.Sleep(ctx, 200*time.Millisecond)
-		}
-	})
-	_, err := r.bed.Stop(ctx, n.Name)
-	if reader.Wait(); err != nil {
-		return err
-	}
-	_, err = r.bed.Start(ctx, harness.NodeConfig{Name: n.Name, Env: slices.Concat(r.env, []string{"ENABLE_ACTOR_SYSTEM=true"})})
+// rollBack sends a rollback to one node. The others read it from the database.
+func (r *rollout) rollBack(ctx context.Context) error {
+	_, err := r.bed.Admin(nodeNames[0]).ChangeFlags(ctx, admin.FlagChange{ActorSystem: new(false), All: time.Now()})
 	return err
 }
 

@@ -44,7 +44,7 @@ func TestStepsCoverEveryRouteAndJob(t *testing.T) {
 var boundedTables = []string{
 	"sqlite_sequence", "catbird_schema_version", "catbird_sessions", "catbird_wants", "catbird_erasures",
 	"catbird_file_stores", "catbird_stray_files", "catbird_upload_bytes", "catbird_jobs", "catbird_versions", "catbird_push_key",
-	"catbird_private_service", "catbird_rollback",
+	"catbird_private_service", "catbird_rollback", "catbird_rollout",
 	"catbird_stamp_key",
 }
 

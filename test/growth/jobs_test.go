@@ -61,7 +61,15 @@ var jobSteps = []step{
 	call("join", 0, func(ctx context.Context, w *world) error { return w.store.Prepare(ctx) }),
 	call("read_versions", 0, func(ctx context.Context, w *world) error { return errorOf(w.store.Versions(ctx)) }),
 	call("find_message_records", 0, func(ctx context.Context, w *world) error { return errorOf(w.store.HasMessageRecords(ctx)) }),
-	call("apply_rollback", 0, func(ctx context.Context, w *world) error { return errorOf(w.store.Rollback(ctx, "test")) }),
+	call("apply_share", 0, func(ctx context.Context, w *world) error { return errorOf(w.store.Share(ctx, "test")) }),
+	call("judge_rollout", 0, func(ctx context.Context, w *world) error {
+		share, err := w.store.Share(ctx, "test")
+		return errors.Join(err, errorOf(w.store.SwapShare(ctx, share, share)), errorOf(w.store.TakeTurn(ctx, "judge_rollout", 0)))
+	}),
+	call("find_duplicate_epochs", data|convos, func(ctx context.Context, w *world) error {
+		_, _, err := w.store.DuplicateEpochs(ctx, persistence.DuplicatesQuery{NewSince: time.Now(), ActiveSince: time.Now(), Limit: 10})
+		return err
+	}),
 	claim("session", 0, func(ctx context.Context, w *world, session string) error {
 		return errors.Join(w.store.RenewSession(ctx, session), errorOf(w.store.LiveSessions(ctx)), errorOf(w.store.ReleaseRequests(ctx, session)))
 	}),

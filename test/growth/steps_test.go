@@ -354,6 +354,8 @@ var adminSteps = []step{
 	}),
 	route("GET /flags", 0, "/flags", ""),
 	route("PUT /flags", 0, "/flags", `{"actorSystem": true}`),
+	route("GET /rollout", 0, "/rollout", ""),
+	route("POST /rollout", 0, "/rollout", `{"action": "reset"}`),
 	route("DELETE /drain", 0, "/drain", ""),
 	route("GET /actors", 0, "/actors", ""),
 	route("GET /traffic", 0, "/traffic?duration=1ms", ""),

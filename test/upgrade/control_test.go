@@ -54,6 +54,16 @@ func TestRollbackAndDrainBesideTheLastRelease(t *testing.T) {
 			t.Errorf("the flags of %s are %+v, %v; want actors off", name, f, err)
 		}
 	}
+
+	t.Log("only nodes of the last release receive a rollback, during a plan")
+	ok(errorOf(c.Admin("c").ControlRollout(t.Context(), admin.RolloutCommand{Action: "start"})))
+	awaitActors(true)
+	ok(errorOf(c.Admin("a").ChangeFlags(t.Context(), admin.FlagChange{ActorSystem: new(false), All: time.Now()})))
+	awaitActors(false)
+	restart()
+	if r, err := c.Admin("c").Rollout(t.Context()); err != nil || r.State != admin.RolloutAborted || *r.Percent != 0 || must(c.Admin("c").Flags(t.Context())).ActorSystem {
+		t.Errorf("the rollout is %+v, %v; want it aborted, and actors off", r, err)
+	}
 	load.Stop()
 	load.CheckErrors(t)
 	load.Verify(t, c.Client(t, "c"))

@@ -30,6 +30,9 @@ func endRollback(t *testing.T, node *admin.Client) {
 	if flags := must(node.Flags(t.Context())); flags.ActorSystem {
 		t.Errorf("got the flags %+v, want actors off after the stored rollback", flags)
 	}
+	if r := must(node.Rollout(t.Context())); r.Percent == nil || *r.Percent != 0 {
+		t.Errorf("got the rollout %+v, want the share 0", r)
+	}
 	if flags := must(node.ChangeFlags(t.Context(), admin.FlagChange{ActorSystem: new(true), All: time.Now()})); !flags.ActorSystem {
 		t.Errorf("got the flags %+v, want actors on", flags)
 	}

@@ -333,6 +333,13 @@ groups:
       summary: Actors are on, but requests bypass them
       description: '{{ $value | humanizePercentage }} of the operations of {{ $labels.job }} run directly on the database, on nodes whose actors are on for all conversations.'
       runbook_url: docs/runbooks.md#catbirdactorsbypassed
+  - alert: CatbirdRolloutFailed
+    expr: max by (namespace, job, criterion) (actor_rollout_failed{job=~".*catbird.*"}) > 0
+    labels: {severity: warning}
+    annotations:
+      summary: The rollout has turned actors off
+      description: 'The actors of {{ $labels.job }} have failed the criterion {{ $labels.criterion }}. catbirdctl rollout has the details.'
+      runbook_url: docs/runbooks.md#catbirdrolloutfailed
 
 - name: catbird-cluster
   rules:

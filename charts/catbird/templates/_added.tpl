@@ -4,6 +4,8 @@ defaults of the installed chart instead of values.yaml. Add every new value here
 under "required" in the schema.
 */}}
 {{- define "catbird.addedValues" -}}
+actors:
+  rolloutPlan: ""
 autoscaling:
   subscriptions: 0
 database:

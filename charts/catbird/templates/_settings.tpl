@@ -132,6 +132,10 @@ replace those of the chart, because server-side apply rejects duplicates.
   value: {{ toString .actors.enabled | quote }}
 - name: ACTOR_ROLLOUT_PERCENT
   value: {{ toString .actors.rolloutPercent | quote }}
+{{- with .actors.rolloutPlan }}
+- name: ACTOR_ROLLOUT_PLAN
+  value: {{ quote . }}
+{{- end }}
 {{- with .root }}
 - name: NODE_NAME
   valueFrom:

@@ -248,6 +248,7 @@ DRAIN_DELAY: shutdown.drainDelaySeconds
 DRAIN_TIMEOUT: shutdown.drainTimeoutSeconds
 ENABLE_ACTOR_SYSTEM: actors.enabled
 ACTOR_ROLLOUT_PERCENT: actors.rolloutPercent
+ACTOR_ROLLOUT_PLAN: actors.rolloutPlan
 SERVER_HOST: listenAddress
 INTERNAL_HOST: listenAddress
 GOSSIP_HOST: listenAddress

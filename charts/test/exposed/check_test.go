@@ -43,7 +43,7 @@ func TestValidQueries(t *testing.T) {
 		`label_replace(sum by (pod) (node_ready), "n", "$1", "pod", ".*-(.*)")`:                                   "n pod",
 		`topk(3, max_over_time(process_open_fds[1h:1m] offset 1d)) - 1`:                                           "container endpoint instance job namespace pod service",
 		`time() - max(integrity_checked_timestamp_seconds)`:                                                       "",
-		`http_request_duration_seconds_bucket{le="0.05"}`:                                                         "container endpoint instance job le namespace op pod service",
+		`http_request_duration_seconds_bucket{le="0.05"}`:                                                         "container endpoint instance job le namespace op path pod service",
 		`sum by (job) (increase(peer_asks_total{outcome=~"unreachable|lost", kind!~"epoch", peer=~"any.*"}[2m]))`: "job",
 	} {
 		got, err := metrics(t).Check(query)

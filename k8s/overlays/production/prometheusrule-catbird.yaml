@@ -424,6 +424,16 @@ spec:
       for: 10m
       labels:
         severity: warning
+    - alert: CatbirdRolloutFailed
+      annotations:
+        description: The actors of {{ $labels.job }} have failed the criterion {{
+          $labels.criterion }}. catbirdctl rollout has the details.
+        runbook_url: docs/runbooks.md#catbirdrolloutfailed
+        summary: The rollout has turned actors off
+      expr: max by (namespace, job, criterion) (actor_rollout_failed{job=~".*catbird.*"})
+        > 0
+      labels:
+        severity: warning
   - name: catbird-cluster
     rules:
     - alert: CatbirdNodeIsolated

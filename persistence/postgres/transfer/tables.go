@@ -114,6 +114,7 @@ var tables = []table{
 	{name: "catbird_bans", order: "account", same: "account reason created_at"},
 	{name: "catbird_private_service", order: "id", same: "id"},
 	{name: "catbird_rollback", order: "node", same: "node began_at"},
+	{name: "catbird_rollout", order: "id", same: "id version percent set_at plan"},
 	{name: "catbird_admissions", order: "account", same: "account invited_by may_invite_at"},
 	{name: "catbird_usage", order: "account", same: "account estimate counted counted_at"},
 	{

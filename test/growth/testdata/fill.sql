@@ -83,6 +83,7 @@ INSERT INTO catbird_rosters SELECT convo, zeroblob(32), zeroblob(100) FROM other
 INSERT INTO catbird_bookmarks SELECT convo_id, member_did, zeroblob(32), zeroblob(100), joined_at FROM members WHERE convo_id IN (SELECT convo_id FROM catbird_rosters) AND left_at IS NULL;
 INSERT INTO catbird_notices SELECT convo_id, k.column1, account, account, account, 0, 0, zeroblob(100), created_at, k.column1 = 'deletion', 0, created_at FROM catbird_bookmarks, (VALUES ('deletion'), ('timer')) k;
 INSERT INTO catbird_rollback VALUES ('another node', 1700000000000000);
+INSERT INTO catbird_rollout VALUES (1, 1, 100, 1700000000000000, '');
 INSERT INTO catbird_push_key VALUES (1, zeroblob(65), zeroblob(32));
 INSERT INTO catbird_push_subscriptions (account, did, device, endpoint, p256dh, auth, server_key, url)
 SELECT did, did, 'phone', 'https://localhost:1/' || convo, zeroblob(65), zeroblob(16), zeroblob(65), '' FROM other;

@@ -1,18 +1,7 @@
-// Package rollback changes the flags of a node, and keeps its actors off after a rollback.
-//
-// A rollback is a command that turns actors off on all nodes. It is stored in the database, and also
-// applies to nodes that start later or have missed the command. It ends in two ways:
-//
-//   - for all nodes, with a command that turns actors on on all nodes;
-//   - for one node, when that starts with ENABLE_ACTOR_SYSTEM=false. From then on, its settings decide.
-//
-// A rollback needs no database to take effect. Each node that has received it stores it as soon as it
-// can, and until then starting nodes get it from that node.
-//
-// Only a command or a start turns actors on. If the database loses a rollback, running nodes stay off.
-package rollback
+package rollout
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,37 +13,40 @@ import (
 	"catbird/cluster/dispatch"
 	"catbird/persistence"
 	"catbird/router/admin"
+	"catbird/server/config"
 )
 
-const (
-	// storeTimeout bounds a read or a write of the rollback.
-	storeTimeout = 3 * time.Second
-	// releaseTimeout bounds the wait for actors to stop when there is no request whose context would bound it.
-	releaseTimeout = 30 * time.Second
-)
+// releaseTimeout bounds the wait for actors to stop when there is no request whose context would bound it.
+const releaseTimeout = 30 * time.Second
 
 // Config configures a Keeper. All fields are required.
 type Config struct {
-	Node    string
-	Enabled bool // ENABLE_ACTOR_SYSTEM
-	Store   persistence.Rollbacks
-	Flags   func() dispatch.Flags
+	Node     string
+	Settings config.Actors
+	Store    persistence.Shares
+	Flags    func() dispatch.Flags
 	// SetFlags sets the flags even if it fails to release conversations.
 	SetFlags func(context.Context, dispatch.Flags) error
 	Logger   *slog.Logger
 }
 
-// Keeper implements [admin.FlagStore]. Its methods are safe for concurrent use.
+// Keeper changes the flags of a node. It implements [admin.FlagStore] and [admin.Rollouts]. Its methods are safe for
+// concurrent use.
 type Keeper struct {
 	cfg     Config
 	current atomic.Pointer[admin.Rollback] // nil without a rollback
+	stored  atomic.Pointer[state]          // as this node has last applied it
 
 	mu         sync.Mutex // serializes all changes, with their calls to the database
 	endUnsaved bool       // the rollback has ended for this node, but the database does not record that yet
 }
 
 // New returns a Keeper. Call Load before the node serves, and then Sync regularly.
-func New(cfg Config) *Keeper { return &Keeper{cfg: cfg} }
+func New(cfg Config) *Keeper {
+	k := &Keeper{cfg: cfg}
+	k.stored.Store(&state{})
+	return k
+}
 
 // Flags returns the flags and the rollback. It does not block.
 func (k *Keeper) Flags() admin.Flags {
@@ -62,10 +54,26 @@ func (k *Keeper) Flags() admin.Flags {
 	return admin.Flags{ActorSystem: f.ActorSystem, RolloutPercent: f.RolloutPercent, Rollback: k.current.Load()}
 }
 
-// SetFlags applies a valid change. If it cannot end a rollback, it changes nothing.
+// SetFlags applies a valid change. If it cannot store a change for all nodes, it changes nothing, except for a rollback.
 func (k *Keeper) SetFlags(ctx context.Context, c admin.FlagChange) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	switch {
+	case c.All.IsZero():
+	case c.IsRollback():
+		f := dispatch.Flags{RolloutPercent: k.cfg.Flags().RolloutPercent}
+		if c.RolloutPercent == nil || *c.RolloutPercent == 0 {
+			return k.start(ctx, c.All, f)
+		}
+		f.RolloutPercent = *c.RolloutPercent
+		err := k.start(ctx, c.All, f)
+		k.report(k.storeChange(ctx, c)) // the percentage for the time after the rollback
+		return err
+	default:
+		if err := k.storeChange(ctx, c); err != nil {
+			return fmt.Errorf("storing the share: %w", err)
+		}
+	}
 	f := k.cfg.Flags()
 	if c.ActorSystem != nil {
 		f.ActorSystem = *c.ActorSystem
@@ -73,19 +81,32 @@ func (k *Keeper) SetFlags(ctx context.Context, c admin.FlagChange) error {
 	if c.RolloutPercent != nil {
 		f.RolloutPercent = *c.RolloutPercent
 	}
-	switch {
-	case c.All.IsZero() || c.ActorSystem == nil:
-	case f.ActorSystem:
-		limited, cancel := context.WithTimeout(ctx, storeTimeout)
-		defer cancel()
-		if err := k.cfg.Store.EndRollback(limited); err != nil {
-			return fmt.Errorf("ending the rollback: %w", err)
-		}
-		k.adopt(nil)
-	default:
-		return k.start(ctx, c.All, f)
-	}
 	return k.cfg.SetFlags(ctx, f)
+}
+
+// storeChange stores the percentage of a change for all nodes, and ends a rollback if the change turns actors on.
+func (k *Keeper) storeChange(ctx context.Context, c admin.FlagChange) error {
+	on := c.ActorSystem != nil && *c.ActorSystem
+	s, err := k.update(ctx, func(s *state) error {
+		if on {
+			s.Rollback = time.Time{}
+		}
+		if c.RolloutPercent != nil {
+			s.abort("An operator has set the share.")
+			if s.Percent != *c.RolloutPercent { // each node stores the same command
+				s.setPercent(*c.RolloutPercent)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if on {
+		k.adopt(nil)
+	}
+	k.follow(ctx, s)
+	return nil
 }
 
 // start starts the rollback that the time at identifies, and applies the flags f, which must have actors off.
@@ -101,8 +122,8 @@ func (k *Keeper) start(ctx context.Context, at time.Time, f dispatch.Flags) erro
 	return released
 }
 
-// Load applies the rollback to a node that is starting. peers are the states of other nodes, which may have a rollback
-// that the database lacks. Load fails only if it cannot read the database, and may be repeated.
+// Load applies the share to a node that is starting. peers are the states of other nodes, which may have a rollback
+// that the database lacks. Load fails only if it cannot read the database or start ACTOR_ROLLOUT_PLAN, and may be repeated.
 func (k *Keeper) Load(ctx context.Context, peers []admin.Status) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -116,20 +137,37 @@ func (k *Keeper) Load(ctx context.Context, peers []admin.Status) error {
 		return err
 	}
 	k.report(k.save(ctx)) // a node must also start with a full disk
-	return nil
+	return k.startFirstPlan(ctx)
 }
 
-// IsCurrent reports whether Sync has nothing to do, if the rollback in the database has the time at. It does not block.
-func (k *Keeper) IsCurrent(at time.Time) bool {
+// startFirstPlan starts ACTOR_ROLLOUT_PLAN, unless a plan has ever started or a rollback applies to this node.
+func (k *Keeper) startFirstPlan(ctx context.Context) error {
+	if r := k.current.Load(); k.cfg.Settings.Plan == "" || !bool(k.cfg.Settings.Enable) || r != nil && !r.Ended {
+		return nil
+	}
+	_, err := k.update(ctx, func(s *state) error {
+		if s.plan.State != "" || !s.Rollback.IsZero() && !s.Ended {
+			return errUnchanged
+		}
+		return k.execute(admin.RolloutCommand{Action: "start"}, s)
+	})
+	if err != nil && !errors.Is(err, errUnchanged) {
+		return err
+	}
+	return k.read(ctx, true)
+}
+
+// IsCurrent reports whether Sync has nothing to do, if the database has the versions v. It does not block.
+func (k *Keeper) IsCurrent(v persistence.Versions) bool {
 	if !k.mu.TryLock() {
 		return false
 	}
 	defer k.mu.Unlock()
 	r := k.current.Load()
-	return r == nil && at.IsZero() || r != nil && r.At.Equal(at) && !r.Unsaved && !k.endUnsaved
+	return k.stored.Load().SetAt.Equal(v.ShareSetAt) && (r == nil && v.Rollback.IsZero() || r != nil && r.At.Equal(v.Rollback) && !r.Unsaved && !k.endUnsaved)
 }
 
-// Sync stores what is unsaved, and applies a rollback that this node has missed.
+// Sync stores what is unsaved, and applies the stored share.
 func (k *Keeper) Sync(ctx context.Context) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -146,29 +184,59 @@ func (k *Keeper) Save(ctx context.Context) error {
 	return k.save(ctx)
 }
 
-// read applies the rollback of the database, unless this node has one that is not stored yet.
+// read applies the stored share. A rollback that this node has not stored yet stays in effect.
 func (k *Keeper) read(ctx context.Context, starting bool) error {
-	if r := k.current.Load(); r != nil && r.Unsaved {
-		return nil
-	}
-	limited, cancel := context.WithTimeout(ctx, storeTimeout)
-	defer cancel()
-	switch stored, err := k.cfg.Store.Rollback(limited, k.cfg.Node); {
+	s, err := k.load(ctx)
+	switch r := k.current.Load(); {
 	case err != nil:
 		return err
-	case stored.At.IsZero():
+	case r != nil && r.Unsaved:
+	case s.Rollback.IsZero():
 		k.adopt(nil)
 	default:
-		k.apply(ctx, &admin.Rollback{At: stored.At.UTC(), Ended: stored.Ended}, starting)
+		k.apply(ctx, &admin.Rollback{At: s.Rollback.UTC(), Ended: s.Ended}, starting)
 	}
+	k.follow(ctx, s)
 	return nil
+}
+
+// follow applies the percentage of s if it is new to this node. Only a plan also turns actors on.
+func (k *Keeper) follow(ctx context.Context, s state) {
+	old := k.stored.Swap(&s)
+	k.logProgress(old.view(), s.view())
+	if s.SetAt.Equal(old.SetAt) {
+		return
+	}
+	f, enabled, percent := k.cfg.Flags(), bool(k.cfg.Settings.Enable), cmp.Or(s.Percent, k.cfg.Settings.RolloutPercent)
+	if s.SetAt.Before(old.SetAt) || f.ActorSystem && !enabled {
+		// The database has lost the latest share, or only a command has turned actors on here.
+		f.RolloutPercent = min(f.RolloutPercent, percent)
+	} else {
+		f.RolloutPercent, f.ActorSystem = percent, f.ActorSystem || enabled && s.plan.isActive() && k.current.Load() == nil
+	}
+	if s.Percent > 0 {
+		k.cfg.Logger.Info("a stored share replaces ACTOR_ROLLOUT_PERCENT: to remove it, run catbirdctl rollout reset", "rollout_percent", s.Percent)
+	}
+	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
+	defer cancel()
+	k.report(k.cfg.SetFlags(ctx, f))
+}
+
+func (k *Keeper) logProgress(old, r admin.Rollout) {
+	switch {
+	case r.State == old.State && r.Step == old.Step:
+	case r.State == admin.RolloutRolledBack:
+		k.cfg.Logger.Error("the rollout has turned actors off", "step", r.Step, "reason", r.Reason)
+	default:
+		k.cfg.Logger.Info("rollout", "state", r.State, "step", r.Step, "reason", r.Reason)
+	}
 }
 
 // apply turns actors off if r is new to this node. It does so only once for each rollback, so that an operator can
 // still try actors on a single node afterwards. If the node is starting with actors off, apply ends r for this node
 // instead.
 func (k *Keeper) apply(ctx context.Context, r *admin.Rollback, starting bool) {
-	if starting && !k.cfg.Enabled && !r.Ended {
+	if starting && !bool(k.cfg.Settings.Enable) && !r.Ended {
 		if k.adopt(&admin.Rollback{At: r.At, Ended: true, Unsaved: r.Unsaved}) {
 			k.endUnsaved = true
 		}
@@ -224,6 +292,6 @@ func (k *Keeper) save(ctx context.Context) error {
 // report logs a failure, except an outage of the database, which the health check reports.
 func (k *Keeper) report(err error) {
 	if err != nil && !errors.Is(err, persistence.ErrUnavailable) {
-		k.cfg.Logger.Warn("cannot read, store or apply the rollback", "error", err)
+		k.cfg.Logger.Warn("cannot read, store or apply the share of the actors", "error", err)
 	}
 }
