@@ -79,9 +79,9 @@ func checkPush(services []push.ServiceHealth) Finding {
 		switch {
 		case s.Failures < minPushFailures:
 		case strings.Contains(s.Error, "BadJwtToken"): // Apple refuses the server's token, whoever the push is for
-			return failing(s).advise("Check this machine's clock, and set WEB_PUSH_CONTACT to a public address. See docs/push.md.")
+			return failing(s).advise("Check this machine's clock, and set WEB_PUSH_CONTACT to a public address. See docs/notifications.md.")
 		case s.Widespread || !working:
-			return failing(s).advise("Check that this machine can connect to it, and that its clock is right. See docs/push.md.")
+			return failing(s).advise("Check that this machine can connect to it, and that its clock is right. See docs/notifications.md.")
 		default:
 			result = note("push", "Notifications for one account fail at %s: %s.", s.Service, s.Error).
 				advise("Its user can turn notifications off and on again.")

@@ -3,7 +3,6 @@ package architecture
 import (
 	"path"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -38,12 +37,12 @@ func TestReleasesAreCalledByName(t *testing.T) {
 	}
 }
 
-// The README's examples are those of the TypeScript guide, whose bot the client's tests run.
+// The README's examples are those of the quickstart and the TypeScript guide, which the client's tests run.
 func TestReadmeShowsTheExamplesOfTheGuide(t *testing.T) {
 	readme, guide := readFile(t, "README.md"), readFile(t, "clients/typescript/README.md")
-	bot := findAll("(?ms)^## A bot\n.*?```ts\n(.*?)```", guide)
-	if got := findAll("(?s)```ts\n(.*?)```", readme); len(bot) != 1 || !slices.Equal(got, bot) {
-		t.Errorf("the README's bot is %q, but the guide's is %q", got, bot)
+	examples := findAll("(?s)```ts\n(.*?)```", readme)
+	if len(examples) != 1 || !strings.Contains(readFile(t, "docs/quickstart.md"), examples[0]) {
+		t.Errorf("the README's example must be a part of the quickstart's bot, but is %q", examples)
 	}
 	commands := findAll(`(?m)^    ((?:.* \| )?catbird .*)$`, readme)
 	if len(commands) == 0 {

@@ -69,7 +69,7 @@ func checkQuickstart(t *testing.T, directory string) {
 			t.Fatal(err)
 		}
 	}
-	script := documentedCommands(t, readFile(t, directory, "docs/quickstart.md"), "curl -H")
+	script := documentedCommands(t, readFile(t, directory, "docs/api.md"), "curl -H")
 	sent := regexp.MustCompile(`"\$bytes": "([^"]+)"`).FindStringSubmatch(script)
 	if sent == nil {
 		t.Fatalf("the quickstart sends no message:\n%s", script)

@@ -1,39 +1,45 @@
-// Runs the bot of the guide as it is printed, and logs each question that it thinks about.
-import { appendFileSync, readFileSync } from 'node:fs'
+// Runs the bot of the quickstart as it is printed, and logs each answer that it gives.
+import { appendFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import * as client from '@catbird/client'
 import * as atproto from '@catbird/client/atproto'
-import * as node from '@catbird/client/node'
 import { Random } from './simulation/random.js'
 import { DevServer } from './support/dev.js'
+import { examplesIn, runExample } from './support/examples.js'
 
-const [guide = '', service = '', did = ''] = process.argv.slice(2)
-const agent = { did, fetchHandler: async () => Response.json({ token: await new DevServer(service).token(did) }) }
+const [page = '', service = '', did = ''] = process.argv.slice(2)
 
-/** The test has no PDS to look devices up in. */
+/** The test has no PDS. */
+class AtpAgent {
+  did = did
+  login = () => Promise.resolve()
+  fetchHandler = async () => Response.json({ token: await new DevServer(service).token(did) })
+}
+
+/** Like a language model, it takes its time, and never gives the same answer twice. */
+async function think(answer: unknown): Promise<string> {
+  appendFileSync('log', `${String(answer)}\n`)
+  process.send?.('thinking')
+  await sleep(new Random(String(answer)).between(0, 200))
+  return `${String(answer)} by ${String(process.pid)}`
+}
+
 const openWithAgent: typeof atproto.openWithAgent = async (agent, options) => {
   const identity = { verify: () => Promise.resolve(true) }
-  const me = await atproto.openWithAgent(agent, { ...options, identity, serviceDid: 'did:web:chat.example' })
+  const me = await atproto.openWithAgent(agent, { ...options, identity })
+  const handleMessages = me.handleMessages.bind(me)
+  me.handleMessages = (handler, options) =>
+    handleMessages(
+      (message, signal) => handler({ ...message, reply: async draft => message.reply(await think(draft)) }, signal),
+      options,
+    )
   process.send?.('open')
   return me
 }
 
-/** Like a language model, it takes its time, and never gives the same answer twice. */
-async function think(text: string): Promise<string> {
-  appendFileSync('log', `${text}\n`)
-  process.send?.('thinking')
-  await sleep(new Random(text).between(0, 200))
-  return `${text} by ${String(process.pid)}`
-}
-
 const modules = {
-  '@catbird/client': client,
-  '@catbird/client/atproto': { ...atproto, openWithAgent },
-  '@catbird/client/node': node,
+  '@atproto/api': { AtpAgent },
+  '@catbird/client/atproto': { openWithAgent },
+  './bot.json': { service, serviceDid: 'did:web:chat.example' },
 }
-
-const [, code = ''] = /^## A bot\n.*?```ts\n(.*?)```/ms.exec(readFileSync(guide, 'utf8')) ?? []
-const body = code.replace(/^import (.*) from (.*)$/gm, 'const $1 = modules[$2]')
 process.on('disconnect', () => process.exit())
-const scope = { modules, agent, service, think }
-await new Function(...Object.keys(scope), `return (async () => {${body}})()`)(...Object.values(scope))
+await runExample(examplesIn(page, 'Run it').join(''), { console: { ...console, log() {} } }, modules)

@@ -362,11 +362,13 @@ test('a bot opens a group for each ticket, as long as its colleague accepts', as
 
 const SEED = process.env.SEED ?? '1'
 
-test(`the bot of the guide answers each message once and in order, wherever it is killed (SEED=${SEED})`, async t => {
+test(`the bot of the quickstart answers each message once and in order, wherever it is killed (SEED=${SEED})`, async t => {
   const [did, cwd, random] = [newDid(), newDirectory(), new Random(SEED)]
   mkdirSync(cwd)
   async function start() {
-    const child = fork(resolve('build/test/bot-child.js'), [resolve('README.md'), cluster.url, did], { cwd })
+    const child = fork(resolve('build/test/bot-child.js'), [resolve('../../docs/quickstart.md'), cluster.url, did], {
+      cwd,
+    })
     t.after(() => child.kill())
     const [exit, events] = [once(child, 'exit'), new Log<unknown>()]
     child.on('message', events.add)
@@ -402,7 +404,7 @@ test(`the bot of the guide answers each message once and in order, wherever it i
   bot = await start()
   await ask()
   await until(user, 'change', () =>
-    chats.every((chat, i) => chat.info.lastMessage?.text.startsWith(`${String(asked[i]?.at(-1))} by`)),
+    chats.every((chat, i) => chat.info.lastMessage?.text.startsWith(`You said: ${String(asked[i]?.at(-1))} by`)),
   )
   await bot.kill()
 
@@ -411,7 +413,7 @@ test(`the bot of the guide answers each message once and in order, wherever it i
     const answers = timeline.entries.flatMap(entry => (entry.kind === 'message' && !entry.own ? [entry] : []))
     assert.deepEqual(
       answers.map(({ text, replyTo }) => [text.split(' by')[0], replyTo?.text]),
-      asked[i]?.map(text => [text, text]),
+      asked[i]?.map(text => [`You said: ${text}`, text]),
     )
   }
   const repeated = readFileSync(join(cwd, 'log'), 'utf8').trim().split('\n').length - asked.flat().length

@@ -1,4 +1,4 @@
-// Says what to install where the JavaScript runtime lacks an API. See docs/push.md.
+// Says what to install where the JavaScript runtime lacks an API. See docs/react-native.md.
 import { CatbirdError } from './errors.js'
 
 const EXPO = "install Expo's modules (npx install-expo-modules) and import 'expo' first"

@@ -1,5 +1,6 @@
 // make pds: runs the network with two accounts and the chat app, until Ctrl-C.
 import { serveApp } from './app.js'
+import { botSettings } from './bot.js'
 import { Network } from './network.js'
 
 process.once('SIGINT', () => process.exit()) // The network cleans up on exit.
@@ -14,6 +15,10 @@ Chat app: ${appUrl}
 
   ${alice.handle}  password ${alice.password}  PDS ${network.pdsUrls[0]}
   ${bob.handle}    password ${bob.password}  PDS ${network.pdsUrls[1]}
+
+For the bot of the quickstart, save this as bot.json:
+
+  ${JSON.stringify(await botSettings(network))}
 
 Sign in as Alice, and in a private window as Bob. Then start a chat with ${bob.handle}.
 

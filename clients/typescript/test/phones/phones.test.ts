@@ -64,13 +64,12 @@ test('React Native without Expo bundles the client, whose error says what to ins
 })
 
 test('the examples of the manual fit the types of their libraries, and Hermes compiles them', async () => {
-  const page = (name: string) => readFileSync(`../../docs/${name}`, 'utf8')
-  const examplesIn = (text: string) => Array.from(text.matchAll(/```ts\n(.*?)```/gs), ([, code = '']) => code)
-  const phones = page('push.md').split('\n## Phones\n')[1] ?? assert.fail()
-  const driver = examplesIn(page('stores.md')).find(code => code.includes('op-sqlite')) ?? assert.fail()
+  const page = readFileSync('../../docs/react-native.md', 'utf8')
+  const examples = Array.from(page.matchAll(/```ts\n(.*?)```/gs), ([, code = '']) => code)
+  const driver = examples.find(code => code.includes('op-sqlite')) ?? assert.fail()
   const given = "declare const agent: import('@catbird/client/atproto').AtprotoAgent, service: string\n"
   const config = { extends: 'expo/tsconfig.base', compilerOptions: { strict: true }, files: ['manual.ts', 'driver.ts'] }
-  writeFileSync(`${project}/app/manual.ts`, given + examplesIn(phones).join('\n'))
+  writeFileSync(`${project}/app/manual.ts`, given + examples.filter(code => code !== driver).join('\n'))
   writeFileSync(`${project}/app/driver.ts`, driver)
   writeFileSync(`${project}/app/tsconfig.json`, JSON.stringify(config))
   await node(resolve('node_modules/typescript/bin/tsc'), '--project', 'app')
