@@ -92,7 +92,7 @@ func (v accountView) writeDevices(t table) {
 		}
 	}
 	if len(v.Devices) == 0 {
-		t.row("The account has no registered device. It has never used this service, or has removed its devices.")
+		t.row("The account has no registered device.")
 	} else {
 		t.row("DEVICE", "NAME", "LAST SEEN", "CONNECTED TO", "PUSH")
 	}

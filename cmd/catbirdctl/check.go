@@ -53,13 +53,7 @@ func (c *checkCmd) Run(ctx context.Context, t *tool) error {
 	if err != nil {
 		return err
 	}
-	if err := write(t, found, writeIntegrity); err != nil {
-		return err
-	}
-	if !found.Clean() {
-		return errCheckFailed
-	}
-	return nil
+	return writeCheck(t, found, writeIntegrity, found.Clean())
 }
 
 // findMissingFiles looks for the files in the bucket or the directory that the flags name.

@@ -55,11 +55,7 @@ func (c *drainCmd) Run(ctx context.Context, t *tool) error {
 	if err != nil {
 		return err
 	}
-	err = write(t, drainResult{m.Name, d}, func(w io.Writer, _ drainResult) error { return printLine(w, "%s %s", m.Name, state) })
-	if err == nil && left != "" {
-		return errCheckFailed
-	}
-	return err
+	return writeCheck(t, drainResult{m.Name, d}, func(w io.Writer, _ drainResult) error { return printLine(w, "%s %s", m.Name, state) }, left == "")
 }
 
 // leftToDrain returns why a node cannot be stopped yet, or "".

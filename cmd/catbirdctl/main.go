@@ -187,6 +187,15 @@ func write[T any](t *tool, v T, table func(io.Writer, T) error) error {
 	return table(t.out, v)
 }
 
+// writeCheck is like write, but returns errCheckFailed unless the check has passed.
+func writeCheck[T any](t *tool, v T, table func(io.Writer, T) error, passed bool) error {
+	err := write(t, v, table)
+	if err == nil && !passed {
+		return errCheckFailed
+	}
+	return err
+}
+
 // query calls the admin API of a node and prints the result.
 func query[T any](ctx context.Context, t *tool, call func(*admin.Client) (T, error), table func(io.Writer, T) error) error {
 	node, err := t.connect(ctx, t.timeoutOr(requestTimeout))

@@ -31,11 +31,9 @@ func writeOwner(w io.Writer, o admin.Ownership) error {
 		t.row("lease", formatOwner(o.Lease))
 	}
 	t.row("claim", formatOwner(o.Claim))
-	if err := t.Flush(); err != nil {
-		return err
-	}
-	_, err := fmt.Fprintf(w, "\n%s\n", sanitize(summarizeOwner(o)))
-	return err
+	t.row()
+	t.row(summarizeOwner(o))
+	return t.Flush()
 }
 
 // none is printed if there is no owner.

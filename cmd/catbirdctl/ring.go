@@ -39,7 +39,7 @@ type ringShare struct {
 
 // newRingView returns the ring of a cluster.
 func newRingView(v admin.ClusterView) ringView {
-	r := ringView{Node: v.Node, Partitions: v.Ring.Partitions, Version: v.Ring.Version, Members: []ringShare{}}
+	r := ringView{Node: v.Node, Partitions: v.Ring.Partitions, Version: v.Ring.Version, Agree: countMembers(v).agree, Members: []ringShare{}}
 	owners := 0
 	for _, m := range v.Members {
 		if m.Partitions > 0 {
@@ -52,9 +52,6 @@ func newRingView(v admin.ClusterView) ringView {
 			share.Share = float64(m.Partitions) / float64(r.Partitions)
 			share.OfMean = share.Share * float64(owners)
 		}
-		if m.RingVersion != nil && *m.RingVersion == r.Version {
-			r.Agree++
-		}
 		r.Members = append(r.Members, share)
 	}
 	return r
@@ -66,11 +63,7 @@ func writeRing(w io.Writer, r ringView) error {
 	t.row("partitions", r.Partitions)
 	t.row("version", formatRingVersion(r.Version))
 	t.row("agreed by", fmt.Sprintf("%d of %d nodes", r.Agree, len(r.Members)))
-	if err := t.Flush(); err != nil {
-		return err
-	}
-	fmt.Fprintln(w)
-	t = newTable(w)
+	t.row()
 	t.row("NODE", "STATE", "PARTITIONS", "SHARE", "OF MEAN", "RING")
 	for _, m := range r.Members {
 		version := "-"

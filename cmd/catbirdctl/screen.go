@@ -54,7 +54,7 @@ func openScreen(s streams) (_ *screen, ok bool) {
 			sc.original = nil
 		}
 	}
-	_, _ = io.WriteString(sc.out, enterScreen) // show returns the error
+	_, _ = io.WriteString(sc.out, enterScreen) // draw returns the error
 	return sc, true
 }
 
@@ -97,9 +97,6 @@ func (s *screen) untilQuit(ctx context.Context) context.Context {
 	}()
 	return ctx
 }
-
-// show replaces the contents of the screen.
-func (s *screen) show(current snapshot) error { return s.draw(current.frame) }
 
 // draw replaces the contents of the screen with the lines that frame returns.
 func (s *screen) draw(frame func(width, height int, colors bool) []string) error {

@@ -34,11 +34,5 @@ func (c *smokeCmd) Run(ctx context.Context, t *tool) error {
 	if err != nil {
 		return err
 	}
-	if err := write(t, report, writeSmokeReport); err != nil {
-		return err
-	}
-	if !report.Passed {
-		return errCheckFailed
-	}
-	return nil
+	return writeCheck(t, report, writeSmokeReport, report.Passed)
 }

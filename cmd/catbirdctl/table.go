@@ -24,7 +24,7 @@ func writeJSON(w io.Writer, v any) error {
 	return e.Encode(v)
 }
 
-// table writes rows in columns.
+// table writes rows in columns. An empty row begins another table.
 type table struct{ *tabwriter.Writer }
 
 func newTable(w io.Writer) table { return table{tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)} }
@@ -66,11 +66,10 @@ func writeIntegrity(w io.Writer, i persistence.Integrity) error {
 	for _, k := range kinds {
 		t.row(k.name, k.f.Count)
 	}
-	if err := t.Flush(); err != nil || i.Clean() {
-		return err
+	if i.Clean() {
+		return t.Flush()
 	}
-	fmt.Fprintln(w)
-	t = newTable(w)
+	t.row()
 	t.row("KIND", "CONVERSATION", "EPOCH", "SEQ", "DETAIL")
 	for _, k := range kinds {
 		for _, e := range k.f.Examples {
@@ -95,20 +94,12 @@ func writeOverview(w io.Writer, o persistence.Overview) error {
 	t.row("created", formatTime(o.CreatedAt))
 	t.row("epoch", o.Epoch)
 	t.row("seq", o.Seq)
-	if err := t.Flush(); err != nil {
-		return err
-	}
-	fmt.Fprintln(w)
-	t = newTable(w)
+	t.row()
 	t.row("MEMBER", "JOINED", "LEFT", "UNREAD")
 	for _, m := range o.Members {
 		t.row(m.DID, formatTime(m.JoinedAt), formatOptionalTime(m.LeftAt), m.Unread)
 	}
-	if err := t.Flush(); err != nil {
-		return err
-	}
-	fmt.Fprintln(w)
-	t = newTable(w)
+	t.row()
 	t.row("EPOCH", "COMMITS", "MESSAGES", "FIRST", "LAST")
 	for _, e := range o.ByEpoch {
 		t.row(e.Epoch, e.Commits, e.Messages, formatTime(e.First), formatTime(e.Last))
@@ -148,14 +139,11 @@ func writeActors(w io.Writer, p admin.ActorsPage) error {
 	t := newTable(w)
 	t.row("CONVERSATION", "EPOCH", "SEQ", "FENCE", "WAITING", "IDLE")
 	for _, a := range p.Actors {
-		idle := time.Duration(a.IdleSeconds * float64(time.Second))
-		t.row(a.Convo, a.Epoch, a.Seq, a.Fence, a.Mailbox, idle.Round(time.Millisecond))
-	}
-	if err := t.Flush(); err != nil {
-		return err
+		t.row(a.Convo, a.Epoch, a.Seq, a.Fence, a.Mailbox, formatSeconds(a.IdleSeconds))
 	}
 	if p.Cursor != "" {
-		fmt.Fprintf(w, "\nThere are more: use --cursor %s\n", sanitize(p.Cursor))
+		t.row()
+		t.row("There are more: use --cursor " + p.Cursor)
 	}
-	return nil
+	return t.Flush()
 }

@@ -71,23 +71,11 @@ func (c *topCmd) Run(ctx context.Context, t *tool) error {
 	s, _ := openScreen(t.streams) // the output is known to be a terminal
 	defer s.close()
 	ctx = s.untilQuit(ctx)
-	tick := time.NewTicker(c.Every) // paces the loop when samples fail at once
-	defer tick.Stop()
-	for {
-		if err := s.draw(v.frame); err != nil {
-			return fmt.Errorf("writing the output: %w", err)
-		}
+	return refresh(ctx, time.Now(), c.Every, func() error { return s.draw(v.frame) }, func() {
 		if v, err = c.sample(ctx, t); err != nil {
 			v = topView{At: time.Now(), Problems: []string{err.Error()}}
 		}
-		select {
-		case <-ctx.Done():
-		case <-tick.C:
-		}
-		if ctx.Err() != nil {
-			return nil
-		}
-	}
+	})
 }
 
 // sample counts the requests on the chosen nodes. It fails only if it cannot list the nodes, or if a node has failed

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"catbird/internal/ctxwait"
 	"catbird/router/admin"
 )
 
@@ -28,32 +29,29 @@ func (c *watchCmd) Run(ctx context.Context, t *tool) error {
 	if current.Err != nil {
 		return current.Err
 	}
-	show := func(s snapshot) error {
-		_, err := fmt.Fprintln(t.out, s.line())
-		return err
-	}
+	show := func() error { return printLine(t.out, "%s", current.line()) }
 	if t.json {
-		show = func(s snapshot) error { return s.writeJSON(t.out) }
+		show = func() error { return current.writeJSON(t.out) }
 	} else if s, ok := openScreen(t.streams); ok {
 		defer s.close()
 		ctx = s.untilQuit(ctx)
-		show = s.show
+		show = func() error { return s.draw(current.frame) }
 	}
-	tick := time.NewTicker(c.Every)
-	defer tick.Stop()
-	for {
-		if err := show(current); err != nil {
+	return refresh(ctx, time.Now().Add(c.Every), c.Every, show, func() { current = w.update(ctx) })
+}
+
+// refresh calls show, and from the time next on update and show at most once in each interval, until ctx is done.
+func refresh(ctx context.Context, next time.Time, interval time.Duration, show func() error, update func()) error {
+	for ; ctx.Err() == nil; update() {
+		if err := show(); err != nil {
 			return fmt.Errorf("writing the output: %w", err)
 		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
+		if !ctxwait.Sleep(ctx, time.Until(next)) {
+			break
 		}
-		if current = w.update(ctx); ctx.Err() != nil {
-			return nil
-		}
+		next = time.Now().Add(interval)
 	}
+	return nil
 }
 
 // watcher requests the state of the cluster and keeps the last response.

@@ -11,6 +11,7 @@ import (
 
 	"catbird/conversation"
 	"catbird/persistence"
+	"catbird/test/servers"
 )
 
 // A batch that the database rejects does not affect the other batches of a call.
@@ -38,6 +39,26 @@ func TestAppendIsolatesRejectedBatches(t *testing.T) {
 	out, err = s.Append(timeout(t), batches[2:3])
 	if err != nil || out[0] != persistence.Failed {
 		t.Fatalf("the bad batch alone: got %v, %v; want Failed", out, err)
+	}
+}
+
+// A locked conversation does not fail the other batches of a call, and its own batch gets the cause.
+func TestAppendNamesALock(t *testing.T) {
+	url := servers.Postgres(t)
+	s, conn := prepare(t, url, func(c *Config) { c.LockTimeout = 50 * time.Millisecond }), connect(t, url)
+	ses := session(t, s)
+	var batches []*conversation.WriteBatch
+	for _, convo := range []string{"aa", "bb"} {
+		newConvo(t, s, convo, "did:plc:alice")
+		batches = append(batches, batchOf(t, claim(t, s, ses, convo), request(convo, "did:plc:alice", message("x"))))
+	}
+	run(t, conn, "BEGIN; SELECT FROM conversations WHERE id = 'aa' FOR UPDATE")
+	out, err := s.Append(timeout(t), batches)
+	if err != nil || !slices.Equal(out, []persistence.AppendOutcome{persistence.Failed, persistence.Appended}) {
+		t.Fatalf("got %v, %v; want only the first to fail", out, err)
+	}
+	if r := batches[0].Refusal; r == nil || r.Code != conversation.Unavailable || r.Message != persistence.ErrLocked.Error() {
+		t.Errorf("the locked batch got %v, want the lock as the cause", r)
 	}
 }
 

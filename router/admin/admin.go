@@ -58,9 +58,9 @@ const (
 	defaultActors  = 100
 	maxActors      = 1000
 	requestTimeout = 30 * time.Second
-	// integrityTimeout is longer, because a check reads every row.
-	integrityTimeout = 10 * time.Minute
-	retryAfter       = "1"
+	// longestRequest limits every request. It allows for a check that reads every row.
+	longestRequest = 10 * time.Minute
+	retryAfter     = "1"
 )
 
 // API is the http.Handler of the admin API. It is safe for concurrent use.
@@ -147,9 +147,7 @@ func (a *API) getIntegrity(r *http.Request) (int, any, error) {
 	default:
 		return 0, nil, conversation.NewError(conversation.Overloaded, "another integrity check is running")
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), integrityTimeout)
-	defer cancel()
-	found, err := a.cfg.Store.Integrity(ctx, since)
+	found, err := a.cfg.Store.Integrity(r.Context(), since)
 	if err != nil {
 		return 0, nil, fmt.Errorf("checking the data: %w", err)
 	}

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 )
@@ -31,34 +32,19 @@ func FirstReachable(ctx context.Context, cfg ClientConfig, bases []string) (*Cli
 	case 1:
 		return clients[0], nil
 	}
-	var errs unreachableErrors
+	failure, separator := errors.New("no node responds"), ":"
 	for _, c := range clients {
 		err := c.ping(ctx)
 		if err == nil {
 			return c, nil
 		}
-		errs = append(errs, err)
+		failure, separator = fmt.Errorf("%w%s %w", failure, separator, err), ";"
 		if ctx.Err() != nil {
 			break
 		}
 	}
-	return nil, errs
+	return nil, failure
 }
-
-// unreachableErrors combines the errors of several nodes into one line.
-type unreachableErrors []error
-
-// Error lists the errors.
-func (n unreachableErrors) Error() string {
-	texts := make([]string, len(n))
-	for i, err := range n {
-		texts[i] = err.Error()
-	}
-	return "no node responds: " + strings.Join(texts, "; ")
-}
-
-// Unwrap returns the errors.
-func (n unreachableErrors) Unwrap() []error { return n }
 
 // ping returns an error if the node does not respond. An error response counts as a response.
 func (c *Client) ping(ctx context.Context) error {

@@ -27,9 +27,7 @@ type Resolution struct {
 }
 
 func (a *API) getDecisions(r *http.Request) (int, any, error) {
-	ctx, cancel := context.WithTimeout(r.Context(), integrityTimeout)
-	defer cancel()
-	list, err := a.cfg.Decisions.Unconfirmed(ctx)
+	list, err := a.cfg.Decisions.Unconfirmed(r.Context())
 	return http.StatusOK, DecisionList{append([]persistence.Decision{}, list...)}, err
 }
 
@@ -42,9 +40,7 @@ func (a *API) resolveDecisions(r *http.Request) (int, any, error) {
 	if count <= 0 || min(in.Repeat, in.Discard) != 0 {
 		return 0, nil, invalid("either repeat or discard must be the number of bans and erasures")
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), integrityTimeout)
-	defer cancel()
-	if err := a.cfg.Decisions.Resolve(ctx, count, in.Repeat > 0); err != nil {
+	if err := a.cfg.Decisions.Resolve(r.Context(), count, in.Repeat > 0); err != nil {
 		return 0, nil, err
 	}
 	return a.getDecisions(r)

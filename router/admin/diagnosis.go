@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -120,9 +119,7 @@ type levelChange struct {
 
 func (a *API) putLogLevel(r *http.Request) (int, any, error) {
 	var change levelChange
-	decoder := json.NewDecoder(http.MaxBytesReader(nil, r.Body, maxBody))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&change); err != nil || change.Level == nil {
+	if readOptions(r, &change, "") != nil || change.Level == nil {
 		return 0, nil, invalid("the body is not {level: string, duration?: string}")
 	}
 	d, err := parseDuration(change.Duration, defaultOverride, MaxOverride)

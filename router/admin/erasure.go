@@ -40,19 +40,16 @@ type ExportPage struct {
 
 // forAccount returns a handler for a path that names an account.
 func (a *API) forAccount(h func(ctx context.Context, account string, query url.Values) (any, error)) handler {
-	return func(r *http.Request) (int, any, error) {
+	return limited(func(ctx context.Context, r *http.Request) (any, error) {
 		if strings.Contains(r.PathValue("did"), "#") {
-			return 0, nil, invalid("did: has a fragment, but this applies to the whole account")
+			return nil, invalid("did: has a fragment, but this applies to the whole account")
 		}
-		ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
-		defer cancel()
 		account, err := a.resolveAccount(ctx, r.PathValue("did"))
 		if err != nil {
-			return 0, nil, err
+			return nil, err
 		}
-		body, err := h(ctx, account, r.URL.Query())
-		return http.StatusOK, body, err
-	}
+		return h(ctx, account, r.URL.Query())
+	})
 }
 
 func (a *API) getExport(ctx context.Context, account string, query url.Values) (any, error) {

@@ -62,9 +62,7 @@ func (a *API) takeFiles(r *http.Request) (int, any, error) {
 	if err := readOptions(r, &in, "{force: bool}"); err != nil {
 		return 0, nil, err
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), integrityTimeout)
-	defer cancel()
-	if err := a.cfg.Files.Take(ctx, in.Force); err != nil {
+	if err := a.cfg.Files.Take(r.Context(), in.Force); err != nil {
 		return 0, nil, err
 	}
 	return a.getFiles(r)
@@ -78,9 +76,7 @@ func (a *API) sweepFiles(r *http.Request) (int, any, error) {
 	if in.Delete < 0 {
 		return 0, nil, invalid("delete: must not be negative")
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), integrityTimeout)
-	defer cancel()
-	result, err := a.cfg.Files.Sweep(ctx, in.Delete)
+	result, err := a.cfg.Files.Sweep(r.Context(), in.Delete)
 	return http.StatusOK, result, err
 }
 

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"net/http"
 	"regexp"
 	"strconv"
@@ -87,10 +86,8 @@ func limited[T any](f func(context.Context, *http.Request) (T, error)) handler {
 // readNote returns the note in a request's body, which may be empty.
 func readNote(r *http.Request) (string, error) {
 	var body remark
-	d := json.NewDecoder(http.MaxBytesReader(nil, r.Body, maxBody))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&body); err != nil && r.ContentLength != 0 {
-		return "", invalid("the body is not {note: string}: %v", err)
+	if err := readOptions(r, &body, "{note: string}"); err != nil {
+		return "", err
 	}
 	if utf8.RuneCountInString(body.Note) > conversation.MaxReportReason || strings.ContainsRune(body.Note, 0) {
 		return "", invalid("note: must have at most %d characters, and no NUL", conversation.MaxReportReason)

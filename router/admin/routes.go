@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"net/http"
 	"net/url"
 	"slices"
@@ -200,7 +201,9 @@ func (a *API) handle(h handler) gin.HandlerFunc {
 		for _, p := range c.Params {
 			c.Request.SetPathValue(p.Key, unescape(p.Value))
 		}
-		status, body, err := h(c.Request)
+		ctx, cancel := context.WithTimeout(c.Request.Context(), longestRequest)
+		defer cancel()
+		status, body, err := h(c.Request.WithContext(ctx))
 		if err != nil {
 			_ = c.Error(err) // returns its argument
 			return
