@@ -4129,7 +4129,7 @@ paths:
         - OutcomeUnknown
   /xrpc/blue.catbird.mls.refuseJoinRequest:
     post:
-      description: Hides a request, without telling its account. An unknown request is ignored.
+      description: Hides a request, without telling its account. With your own `did` and the link's `creator`, it withdraws your request. An unknown request is ignored.
       operationId: refuseJoinRequest
       requestBody:
         content:

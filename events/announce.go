@@ -94,6 +94,15 @@ func (s *Store) RefuseJoinRequest(ctx context.Context, creator string, key []byt
 	return s.announce(s.Store.RefuseJoinRequest(ctx, creator, key, account), Links, "", append(admins, creator)...)
 }
 
+// WithdrawJoinRequest implements [persistence.Links]. It sends [Links] to the account, and to those who answer the link.
+func (s *Store) WithdrawJoinRequest(ctx context.Context, creator string, key []byte, account string) error {
+	admins, err := s.LinkAdmins(ctx, creator, key)
+	if err != nil {
+		return err
+	}
+	return s.announce(s.Store.WithdrawJoinRequest(ctx, creator, key, account), Links, "", append(admins, creator, account)...)
+}
+
 // RequestToJoin implements [persistence.Links]. It sends [Links] to those who answer the link and calls OnInvited,
 // unless the request is repeated.
 func (s *Store) RequestToJoin(ctx context.Context, r persistence.JoinRequest) (persistence.JoinState, error) {

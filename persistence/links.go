@@ -33,6 +33,9 @@ type Links interface {
 	RequestToJoin(ctx context.Context, r JoinRequest) (JoinState, error)
 	// RefuseJoinRequest hides a request from the creator, if it exists. It stays open.
 	RefuseJoinRequest(ctx context.Context, creator string, key []byte, account string) error
+	// WithdrawJoinRequest deletes the signature of a request, which hides it from everybody. It stays open, so asking
+	// again neither undoes a refusal nor causes another notification.
+	WithdrawJoinRequest(ctx context.Context, creator string, key []byte, account string) error
 	// WaitingRequests returns the open requests of an account's own and shared links, oldest first. It leaves out the
 	// refused ones, and those of accounts that are banned, being erased, or blocked by the creator or this account.
 	WaitingRequests(ctx context.Context, account string) ([]JoinRequest, error)
@@ -95,6 +98,7 @@ type JoinState struct {
 	Member        bool   // the account is a member or an invitee
 	BlocksCreator bool
 	Open          bool  // the account has an open request
+	Withdrawn     bool  // the account has withdrawn its request
 	Requests      int64 // open ones, and those of erased accounts
 }
 
@@ -108,7 +112,7 @@ func (s JoinState) Admit() (bool, error) {
 	case s.BlocksCreator:
 		return false, conversation.ErrCreatorBlocked
 	case s.Open:
-		return false, nil
+		return s.Withdrawn, nil
 	case s.Requests >= conversation.MaxJoinRequests:
 		return false, conversation.ErrLinkFull
 	default:

@@ -1,6 +1,7 @@
 package router
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/ed25519"
 	"encoding/base64"
@@ -310,16 +311,28 @@ type refuseJoinRequestInput struct {
 }
 
 // refuseJoinRequest hides a request to join from the link's creator, and from the admins with whom the link is shared.
-// It succeeds if there is no such request.
+// With the caller's own account, it withdraws the request. It succeeds if there is no such request.
 func (rt *Router) refuseJoinRequest(r *request, in *refuseJoinRequestInput) (out linkOutput, err error) {
 	if !conversation.IsValidDID(in.DID) {
 		return out, conversation.NewError(conversation.InvalidRequest, "did: is not a DID")
+	}
+	if account := conversation.Account(r.caller); conversation.Account(in.DID) == account && in.Creator != "" {
+		return out, rt.withdrawJoinRequest(r, account, in)
 	}
 	creator, err := rt.creatorOf(r, in.Creator, in.LinkKey)
 	if creator == "" {
 		return out, err
 	}
 	return out, rt.config.Store.RefuseJoinRequest(r.ctx, creator, in.LinkKey, conversation.Account(in.DID))
+}
+
+// withdrawJoinRequest first looks the request up, so that a stranger causes no event for a link's creator.
+func (rt *Router) withdrawJoinRequest(r *request, account string, in *refuseJoinRequestInput) error {
+	own, err := rt.config.Store.OwnRequests(r.ctx, account)
+	if !slices.ContainsFunc(own, func(o persistence.JoinRequest) bool { return o.Creator == in.Creator && bytes.Equal(o.Key, in.LinkKey) }) {
+		return err
+	}
+	return rt.config.Store.WithdrawJoinRequest(r.ctx, in.Creator, in.LinkKey, account)
 }
 
 // linkCheck returns the endpoint /xrpc/_link. It has no lexicon, and is not in the table of endpoints, because it takes no

@@ -27,8 +27,11 @@ const (
 	// requestOpen is true if r, a request of l, has not ended.
 	requestOpen = `(SELECT m.catbird_joined_seq > r.seq FROM members m WHERE m.convo_id = l.convo_id AND m.member_did = r.account) IS NOT TRUE`
 
+	// requestWithdrawn is true if r has a zero byte in place of its signature. No admin's device accepts such a request.
+	requestWithdrawn = `(length(r.signature) = 1)`
+
 	// RequestWaits is true if the creator sees r.
-	RequestWaits = `NOT r.refused AND ` + requestOpen + `
+	RequestWaits = `NOT r.refused AND NOT ` + requestWithdrawn + ` AND ` + requestOpen + `
 		AND (SELECT true FROM catbird_blocks b WHERE b.account = r.creator AND b.blocked = r.account) IS NULL
 		AND (SELECT true FROM catbird_bans b WHERE b.account = r.account) IS NULL
 		AND (SELECT true FROM catbird_erasures e WHERE e.account = r.account) IS NULL`
@@ -83,8 +86,11 @@ const selectJoinState = `
 		(SELECT m.left_at IS NULL AND {visible} FROM members m WHERE m.convo_id = l.convo_id AND m.member_did = @account) IS TRUE,
 		EXISTS (SELECT 1 FROM catbird_blocks WHERE account = @account AND blocked = @creator),
 		(SELECT ` + requestOpen + ` ` + requestsOfLink + ` AND r.account = @account) IS TRUE,
+		(SELECT ` + requestWithdrawn + ` ` + requestsOfLink + ` AND r.account = @account) IS TRUE,
 		` + linkUsed + `
 	` + oneLink + ` AND ` + LinkLive
+
+const setSignature = `UPDATE catbird_join_requests SET signature = @signature WHERE creator = @creator AND link_key = @key AND account = @account`
 
 // RequestToJoin stores a request. It locks the link, so that the limit holds.
 func (s *Store) RequestToJoin(ctx context.Context, r persistence.JoinRequest) (state persistence.JoinState, err error) {
@@ -93,6 +99,9 @@ func (s *Store) RequestToJoin(ctx context.Context, r persistence.JoinRequest) (s
 	err = s.db.Transact(ctx, "store a request to join", Change, read, func() (*Batch, error) {
 		if isNew, err := state.Admit(); !isNew {
 			return nil, err
+		}
+		if state.Open {
+			return newBatch(args).exec(setSignature), nil
 		}
 		args["seq"] = state.Seq
 		return newBatch(args).takeRoom(len(r.Signature)).exec(`
@@ -150,6 +159,12 @@ func (s *Store) RefuseJoinRequest(ctx context.Context, creator string, key []byt
 		Args{"creator": creator, "key": key, "account": account})
 }
 
+// WithdrawJoinRequest hides a request from everybody.
+func (s *Store) WithdrawJoinRequest(ctx context.Context, creator string, key []byte, account string) error {
+	return s.exec(ctx, "withdraw a request to join", Change, setSignature,
+		Args{"creator": creator, "key": key, "account": account, "signature": []byte{0}})
+}
+
 // WaitingRequests returns the requests that an account can answer.
 func (s *Store) WaitingRequests(ctx context.Context, account string) ([]persistence.JoinRequest, error) {
 	return s.all[persistence.JoinRequest](ctx, "list requests to join", Read, `
@@ -173,7 +188,7 @@ func (s *Store) FormerMembers(ctx context.Context, convo string, accounts []stri
 // OwnRequests returns the open requests that an account has made.
 func (s *Store) OwnRequests(ctx context.Context, account string) ([]persistence.JoinRequest, error) {
 	return s.all[persistence.JoinRequest](ctx, "list own requests to join", Read, `
-		SELECT `+requestColumns+`, false, false FROM catbird_join_requests r WHERE r.account = @account
+		SELECT `+requestColumns+`, false, false FROM catbird_join_requests r WHERE r.account = @account AND NOT `+requestWithdrawn+`
 			AND (SELECT `+LinkLive+` AND `+requestOpen+` FROM catbird_links l WHERE l.creator = r.creator AND l.link_key = r.link_key)
 		ORDER BY r.created_at DESC LIMIT @limit`,
 		Args{"account": account, "limit": conversation.MaxAsked})

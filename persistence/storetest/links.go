@@ -205,6 +205,17 @@ func linkRequestsThatOnlySeemToWait(_ *testing.T, f *fixture) {
 	f.block(blocks, alice)
 	f.askFails(l, blocks, conversation.CreatorBlocked)
 	f.expectWaiting(alice, "")
+
+	undecided := f.did("undecided")
+	f.ask(l, undecided)
+	for _, account := range []string{refused, undecided} {
+		f.ok(f.Store.WithdrawJoinRequest(f.ctx, alice, l.Key, account), "withdraw")
+		f.expectAsked(account, "")
+		f.expectWaiting(alice, "")
+		f.ask(l, account)
+		f.expectAsked(account, "a")
+	}
+	f.expectWaiting(alice, undecided)
 }
 
 func linksAreSharedAmongAdmins(_ *testing.T, f *fixture) {

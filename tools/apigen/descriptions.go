@@ -84,7 +84,7 @@ var methods = map[string]struct{ text, errors string }{
 	"deleteLink":             {"Turns a link off that you answer, and deletes its requests. An unknown key is ignored.", ""},
 	"getLinks":               {"Lists your links with the requests that wait, and your own requests.", ""},
 	"requestToJoin":          {"Asks the creator of a link to add you, unless you are a member.", linkErrors},
-	"refuseJoinRequest":      {"Hides a request, without telling its account. An unknown request is ignored.", ""},
+	"refuseJoinRequest":      {"Hides a request, without telling its account. With your own `did` and the link's `creator`, it withdraws your request. An unknown request is ignored.", ""},
 	"putBackup":              {"Stores the next revision of a device's backup, and deletes the backup's uploads that it does not list.", "UploadsDisabled UploadNotFound BackupConflict QuotaExceeded NotAuthorized"},
 	"getBackups":             {"Lists the backups of your devices, newest first.", ""},
 	"deleteBackup":           {"Deletes a backup with its uploads. An unknown id is ignored.", "NotAuthorized"},

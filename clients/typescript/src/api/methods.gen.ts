@@ -1223,7 +1223,7 @@ export interface Methods {
       record?: Bytes
     }
   }
-  /** Hides a request, without telling its account. An unknown request is ignored. */
+  /** Hides a request, without telling its account. With your own `did` and the link's `creator`, it withdraws your request. An unknown request is ignored. */
   refuseJoinRequest: {
     input: {
       /** The link's public Ed25519 key. At most 32 bytes before encoding. */
