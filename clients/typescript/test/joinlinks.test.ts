@@ -114,6 +114,15 @@ test('another device of the creator answers, also after the first one has signed
   await assert.rejects((await open(t)).askToJoin(url), { code: 'LinkNotFound' })
 })
 
+test('a request is withdrawn, and asking again brings it back', async t => {
+  const { alice, erin, url } = await asked(t)
+  const [request] = await erin.ownJoinRequests()
+  await erin.withdrawJoinRequest(request!)
+  assert.deepEqual([await erin.ownJoinRequests({ ended: true }), await alice.joinRequests()], [[], []])
+  await erin.askToJoin(url)
+  assert.deepEqual([await erin.ownJoinRequests(), (await alice.joinRequests()).length], [[request], 1])
+})
+
 test('the links of a stolen device end with it, and those of other devices stay', async t => {
   const { alice, erin, chat, url } = await asked(t)
   const phone = await open(t, { did: alice.did, deviceId: 'phone' })

@@ -103,7 +103,7 @@ test('a profile is fetched only after the invitation is accepted, and kept under
   const picture = { type: 'image/png', data: png() }
   const expected = { did: alice.did, handle: 'alice.test', displayName: 'Alice Moreno', picture }
   assert.deepEqual(await lookUp(bob, alice.did, person => person.picture), expected)
-  assert.ok(hosts.requests.every(({ init }) => init?.redirect === 'error' && init.signal))
+  assert.ok(hosts.requests.every(({ init }) => init?.redirect && init.redirect !== 'follow' && init.signal))
   await bob.close()
   const stored = [...store.values].filter(([key]) => key.startsWith('people/'))
   assert.doesNotMatch(stored.map(([key, value]) => key + Buffer.from(value).toString()).join(), /Moreno|did:plc/)
@@ -171,6 +171,24 @@ test('a profile is not read from a private address, or beyond its size', async (
     assert.equal(await identity.pictureOf?.(other, 'one'), undefined)
   }
   assert.deepEqual(hosts.requests, [])
+})
+
+test('a picture follows one redirect, to a public address', async () => {
+  const hosts = new Hosts()
+  const pictureAfter = async (...targets: string[]) => {
+    hosts.requests.length = 0
+    hosts.blob = () => (targets.length > 0 ? Response.redirect(targets.shift()!, 307) : new Response(png().slice()))
+    return hosts.identity.pictureOf?.('did:plc:alice', 'one')
+  }
+  const path = '/xrpc/com.atproto.sync.getBlob'
+  const bucket = `https://bucket.example${path}`
+  assert.deepEqual(await pictureAfter(bucket), png())
+  assert.deepEqual([hosts.requests[1]?.url.href, hosts.requests[1]?.init?.redirect], [bucket, 'error'])
+  await assert.rejects(pictureAfter(bucket, bucket), /307/)
+  for (const origin of ['https://127.0.0.1', 'https://localhost', 'http://bucket.example']) {
+    await assert.rejects(pictureAfter(origin + path), /forbidden address/)
+    assert.equal(hosts.requests.length, 1)
+  }
 })
 
 test('only a raster image of a bounded size is a picture', async () => {

@@ -152,7 +152,10 @@ export class Documents {
   /** Like getForeign, for a picture. */
   async getForeignBytes(url: URL, maxBytes: number): Promise<Uint8Array> {
     await this.#checkHost(url)
-    return getBytes(url, this.#fetchFrom(url, 'name'), maxBytes)
+    return getBytes(url, this.#fetchFrom(url, 'name'), maxBytes, async target => {
+      if (!isPermitted(target.href, this.#allowed)) throw new Error(`${url.origin} redirects to a forbidden address`)
+      await this.#checkHost(target)
+    })
   }
 
   #getJson(url: string | URL, urgency: Urgency, maxBytes?: number): Promise<Json> {

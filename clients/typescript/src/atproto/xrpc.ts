@@ -3,6 +3,7 @@ import { readBody, readObject } from '../api/http.js'
 const TIMEOUT_MS = 10_000
 export const BLOB_TIMEOUT_MS = 25_000
 const MAX_RESPONSE_BYTES = 65_536
+const REDIRECTS = [301, 302, 303, 307, 308]
 
 /** A response that is not a result. Session reads `status` and `error` to detect a sign-out. */
 export class XrpcError extends Error {
@@ -35,10 +36,27 @@ export async function requestJson(
 export const getJson = (url: string | URL, fetch = globalThis.fetch, maxBytes?: number) =>
   requestJson(String(url), signal => fetch(url, { redirect: 'error', cache: 'no-store', signal }), { maxBytes })
 
-/** Like getJson, for a blob. */
-export async function getBytes(url: URL, fetch = globalThis.fetch, maxBytes: number): Promise<Uint8Array> {
+/** Like getJson, for a blob. A PDS may redirect to its bucket, so this follows one redirect that `check` accepts. */
+export async function getBytes(
+  url: URL,
+  fetch: typeof globalThis.fetch,
+  maxBytes: number,
+  check: (target: URL) => Promise<void>,
+): Promise<Uint8Array> {
   const signal = AbortSignal.timeout(BLOB_TIMEOUT_MS)
-  const response = await fetch(url, { redirect: 'error', cache: 'no-store', signal })
+  const get = (from: URL, redirect: RequestInit['redirect']) => fetch(from, { redirect, cache: 'no-store', signal })
+  let response = await get(url, 'manual')
+  const location = REDIRECTS.includes(response.status) && response.headers.get('location')
+  if (location) {
+    await response.body?.cancel()
+    const target = new URL(location, url)
+    await check(target)
+    response = await get(target, 'error')
+  } else if (response.type === 'opaqueredirect') {
+    // A browser names the target only afterwards. It cannot check the addresses of a PDS either.
+    response = await get(url, 'follow')
+    await check(new URL(response.url))
+  }
   const body = await readBody(response, maxBytes)
   if (!response.ok) throw new XrpcError(String(url), response.status)
   return body

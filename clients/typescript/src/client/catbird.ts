@@ -339,6 +339,11 @@ export class Catbird {
     return this.#backend.call('ownJoinRequests', options?.ended === true)
   }
 
+  /** Withdraws a result of ownJoinRequests(), unless it no longer waits. The account can ask again. */
+  withdrawJoinRequest({ creator, at }: OwnJoinRequest): Promise<void> {
+    return this.#backend.call('withdrawJoinRequest', creator, at)
+  }
+
   /** Returns who asks to join through this account's links, or with `all` also through other admins', oldest first. */
   joinRequests(options?: { all?: boolean }): Promise<JoinRequest[]> {
     return this.#backend.call('joinRequests', options?.all === true)

@@ -13,6 +13,8 @@ export interface SearchOptions {
   signal?: AbortSignal
   /** A word of one of these people's names also finds their `@handle`. */
   people?: readonly Person[]
+  /** What the app calls files. A word of a key also finds the files whose names start with its value. */
+  labels?: Record<string, string>
 }
 
 /** How far one conversation has been searched. It holds no text, which could be deleted before the app reads on. */
@@ -29,12 +31,12 @@ const timeOf = ({ hits, rest }: Cursor) => hits[0]?.time ?? rest?.time ?? -Infin
 export async function* search(
   call: Backend['call'],
   query: string,
-  { signal, people = [] }: SearchOptions,
+  { signal, people = [], labels = {} }: SearchOptions,
   only?: string,
 ): AsyncGenerator<{ convoId: string; entry: MessageEntry }, void> {
   const terms = termsOf(query)
   if (terms.length === 0) return
-  const mentions = mentionsByTerm(terms, people)
+  const mentions = mentionsByTerm(terms, people, labels)
   const starts = only === undefined ? await call('scanStarts') : [{ convoId: only, time: Infinity }]
   const cursors = new Set(starts.map(({ convoId, time }): Cursor => ({ convoId, hits: [], rest: { time } })))
   const forgotten = ignore('ConvoNotFound')

@@ -53,13 +53,19 @@ interface Content {
 export const searchTextOf = ({ text, files }: Content): string =>
   simplify(files.reduce((joined, { name }) => `${joined}\n${name}`, text))
 
-/** For each term, at the same index, the `@handle` of everybody whose name contains the term. */
+/** For each term, at the same index, the `@handle` of each name that contains it, and the file name of each such label. */
 export type MentionsByTerm = string[][]
 
-export function mentionsByTerm(terms: string[], people: readonly Person[]): MentionsByTerm {
+export function mentionsByTerm(
+  terms: string[],
+  people: readonly Person[],
+  labels: Record<string, string>,
+): MentionsByTerm {
   const named = people.flatMap(({ handle, displayName }) =>
     handle && displayName ? { mention: `@${simplify(handle)}`, name: simplify(displayName) } : [],
   )
+  for (const [label, start] of Object.entries(labels))
+    named.push({ mention: `\n${simplify(start)}`, name: simplify(label) })
   return terms.map(term => named.flatMap(({ mention, name }) => (name.includes(term) ? mention : [])))
 }
 

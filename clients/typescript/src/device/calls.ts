@@ -234,6 +234,7 @@ const ofLinks = ({ actors, links, shares }: Components) => ({
   },
   refuse: (convoId: string, did: string) => links.refuse(convoId, did),
   askToJoin: links.ask.bind(links),
+  withdrawJoinRequest: links.withdraw.bind(links),
   ownJoinRequests: (ended?: boolean) => links.asked(ended),
   formerMembers: (convoId: string, dids: string[]) => links.formerMembers(convoId, dids),
   privateService: () => links.privateService(),

@@ -197,6 +197,16 @@ export class JoinLinks {
     return convoId
   }
 
+  /** Withdraws a request of this account. The device then no longer accepts its answer unasked. */
+  async withdraw(creator: string, at: string): Promise<void> {
+    const { api, signer } = this.context
+    const request = (await this.#list()).asked.find(one => one.creator === creator && one.createdAt === at)
+    if (!request) return
+    await api.call('refuseJoinRequest', { creator, linkKey: request.linkKey, did: signer.did })
+    await this.#update(({ asked }) => ({ asked: asked.filter(({ key }) => key !== keyOf(request)) }))
+    this.noteChanged()
+  }
+
   /**
    * Returns the account's waiting requests. With `withEnded`, it adds this device's requests whose links have ended
    * without an answer.

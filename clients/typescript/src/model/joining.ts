@@ -61,6 +61,6 @@ export interface OwnJoinRequest {
   at: string
   /** The other admins when the link was made, if this device has asked. Later admins can answer too. */
   admins?: string[]
-  /** Set if the link has ended without an answer. The user needs a new link to ask again. */
+  /** Set if the link has ended without an answer, or another device has withdrawn the request. */
   ended?: true
 }
