@@ -16,7 +16,7 @@ import { Failure } from './signin/Failure.js'
 import type { Outcome } from './signin/oauth.js'
 import { Trouble } from './signin/Trouble.js'
 import { watch, type ClientState } from './signin/watch.js'
-import { codeOf, describe } from './text/errors.js'
+import { codeOf } from './text/errors.js'
 import { t } from './text/translate.js'
 import { Overlays, toast } from './ui/index.js'
 import { Waiting } from './ui/Screen.js'
@@ -48,7 +48,7 @@ export function Client({ account, problem, pending, onOpen }: Props) {
   useErrorBoundary((cause: unknown) => {
     console.error(cause)
     current.current?.unwatch()
-    setState({ error: new CatbirdError('AppFailed', describe(cause), { cause }) })
+    setState({ error: new CatbirdError('AppFailed', String(cause), { cause }) })
   })
 
   /** Runs one step at a time, because each step needs exclusive access to the store. */

@@ -10,7 +10,7 @@ import { loadConfig } from './signin/config.js'
 import { Deleted } from './signin/Deleted.js'
 import { OAuth } from './signin/oauth.js'
 import { SignIn } from './signin/SignIn.js'
-import { describe } from './text/errors.js'
+import { describeForHost } from './text/errors.js'
 import { t } from './text/translate.js'
 import { Screen, Waiting } from './ui/Screen.js'
 
@@ -50,7 +50,7 @@ if (await preparePage()) {
   render(<Waiting text={t('Loading…')} />, document.body)
   const page = await start().catch((error: unknown) => (
     <Screen title={t('Catbird cannot start')}>
-      <p class="muted">{describe(error)}</p>
+      <p class="muted">{describeForHost(error)}</p>
     </Screen>
   ))
   render(page, document.body)

@@ -9,7 +9,7 @@ import { describe } from '../src/text/errors.js'
 import { countMembers, deviceName, formatDate, formatList, formatSize, formatTimer } from '../src/text/format.js'
 import { ENGLISH, LANGUAGES, pickLanguage } from '../src/text/languages.js'
 import { wordSummary } from '../src/text/summary.js'
-import { setLanguage, t } from '../src/text/translate.js'
+import { setLanguage, t, type Catalog } from '../src/text/translate.js'
 import { isTextCall, nodesOf, placeholdersOf, problemsIn, sourceFiles, sourceTexts } from '../texts-check.js'
 
 /** Strings that look like texts, and are the same in every language. */
@@ -147,11 +147,38 @@ test('dates, lists, sizes and durations follow the language', () => {
   assert.equal(inLanguage('fr'), '1 mars 2026|a et b|1,5 Mo|90 minutes')
 })
 
-test('an error is translated by its code', () => {
-  const error = new CatbirdError('NotAuthorized', 'only an admin can do that')
-  assert.equal(describe(error), 'Only an admin can do that.')
-  setLanguage({ tag: 'ja', catalog: { 'You are not allowed to do that.': 'できません。' } })
-  assert.deepEqual([error, new Error('できません。')].map(describe), ['できません。', 'できません。'])
+/** The codes that the client handles itself, or that only a bug causes. They get the general sentence. */
+const INTERNAL = `AuthenticationRequired BackupConflict BookmarkNotFound Closed ConvoAlreadyExists DirectConvoExists
+  EpochMismatch ExpirationTooFar ExpiredToken GroupBroken GroupInfoNotFound HandlerFailed IdempotencyConflict
+  InvalidCipherSuite InvalidCursor InvalidEpochRange InvalidKeyPackage InvalidMessage InvalidRequest InvalidToken
+  MethodNotFound ProfileMissing PublicStateNotFound PushEnded PushKeyChanged PushNotRenewed ReplayDetected TimedOut
+  TooManyDids TooManyKeyPackages Unexpected UnknownDeviceKey UnknownField WelcomeNotFound`.split(/\s+/)
+
+test('every error code has a translated text, and no error shows a message that is meant for developers', context => {
+  context.mock.method(console, 'warn', () => undefined)
+  const codesIn = (file: string, row: RegExp) => [...readFileSync(file, 'utf8').matchAll(row)].map(found => found[1]!)
+  const codes = new Set([
+    ...codesIn('../typescript/src/base/errors.ts', /^ {2}\| '(\w+)'/gm),
+    ...codesIn('../../docs/api.md', /^\| \d{3} `(\w+)`/gm),
+  ])
+  const errors = [...codes].map(code => new CatbirdError(code, 'Raw text.'))
+  const general = describe(new TypeError('Raw text.'))
+  assert.deepEqual(
+    [new Error('raw text'), new DOMException('Raw text.'), undefined].map(describe),
+    Array(3).fill(general),
+  )
+  assert.deepEqual(errors.flatMap(error => (describe(error) === general ? error.code : [])).sort(), INTERNAL)
+  const english = errors.map(describe)
+  assert.doesNotMatch(english.join(), /Raw/)
+  for (const { tag } of LANGUAGES.filter(({ tag }) => tag !== ENGLISH)) {
+    setLanguage({ tag, catalog: JSON.parse(readFileSync(`src/text/catalogs/${tag}.json`, 'utf8')) as Catalog })
+    assert.deepEqual(
+      errors.filter((error, i) => describe(error) === english[i]).map(({ code }) => code),
+      [],
+      tag,
+    )
+  }
+  assert.equal(describe(new Error('できません。')), 'できません。')
 })
 
 test('a summary has the start of the text, or else the files', () => {

@@ -283,6 +283,32 @@ test('what a club does', async t => {
     await bob.waitForFunction(() => document.querySelector('audio')?.ended)
   })
 
+  await step('a voice note plays on while its message is off the screen, until that is deleted', async () => {
+    const copy = await bob.evaluate(async id => {
+      const chat = me.conversation(id)
+      const [file] = (await chat.entry(chat.info.lastMessage!.id))!.files
+      return chat.post({ files: [new File([await chat.download(file!)], 'voice.webm', { type: 'audio/webm' })] })
+    }, id)
+    await becomes(() => log(bob).locator('.message:not(.pending) audio').count(), 4)
+    const audio = await log(bob).locator('audio').last().elementHandle()
+    await audio!.evaluate((audio: HTMLAudioElement) => (audio.loop = true))
+    await button(bob, 'Play').last().press('Enter')
+    const state = () => audio!.evaluate((audio: HTMLAudioElement) => [audio.paused, audio.controls, audio.isConnected])
+    const leave = async () => {
+      await bob.evaluate(() => (location.hash = '#/settings'))
+      await becomes(state, [false, true, true])
+    }
+    await leave()
+    await look(bob, 'voice-floating')
+    await show(bob, id)
+    await button(log(bob), 'Pause').waitFor()
+    assert.deepEqual(await state(), [false, false, true])
+    await leave()
+    await bob.evaluate(({ id, copy }) => me.conversation(id).delete(copy), { id, copy })
+    await becomes(state, [true, false, false])
+    await show(bob, id)
+  })
+
   await step('the details list media, files and links, until they are deleted', async () => {
     const photo = { name: 'peak.png', mimeType: 'image/png', buffer: await drawPicture(alice) }
     await alice

@@ -17,6 +17,7 @@ import {
   show,
 } from './chat-support.js'
 import { clippedControls, cutTexts, cyrillic, latinWords, longer, squeezed } from './pseudo.js'
+import { faultsOf, specimens } from './specimens.js'
 import { Demo, SIZES } from './support.js'
 
 /** What people have written, names, the hexadecimal ends of devices' ids, and the units of Japanese. */
@@ -210,5 +211,31 @@ test('no screen has a text from outside the catalog, or a clipped button', async
   assert.deepEqual(
     faults,
     ['foreign', 'long', 'de', 'large', 'ja'].map(label => `planted, ${label}: Planted`),
+  )
+})
+
+test('at 200% in German, every line and bar fits a small phone, and shows its answers', async t => {
+  const demo = await Demo.start()
+  t.after(() => demo.close())
+  const alice = await demo.open('alice')
+  await createGroup(alice, 'Choir', [])
+  await say(alice, 'Hi')
+  await switchTo(alice, 'de')
+  await alice.setViewportSize({ width: 360, height: 740 })
+  await alice.evaluate(() => (document.documentElement.style.fontSize = '200%'))
+  const all = specimens()
+  assert.equal(new Set(all.map(({ kind }) => kind)).size, 5)
+  const faults: string[] = []
+  for (const [i, specimen] of all.entries()) {
+    const found = await faultsOf(alice, specimen)
+    if (found.length > 0) faults.push(`${String(i)} ${specimen.kind}: ${specimen.text}: ${found.join(' | ')}`)
+    if (found.length > 0 || /Ist es dein|Gehört|Geteilt von/.test(specimen.text))
+      await alice.screenshot({ path: `build/shots/specimen-${String(i)}.png` })
+  }
+  t.diagnostic(`${String(all.length)} texts`)
+  assert.deepEqual(faults, [])
+  assert.notDeepEqual(
+    await faultsOf(alice, { kind: 'app-banner', text: '', buttons: Array<string>(30).fill('Nein') }),
+    [],
   )
 })

@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { list, row } from './actions.js'
 import { button, createGroup, log, message } from './chat-support.js'
 import { Demo, screenshots, SIZES } from './support.js'
+import { becomes } from './worker-support.js'
 
 test('search', async t => {
   const demo = await Demo.start()
@@ -70,6 +71,28 @@ test('search', async t => {
     await leader.evaluate(({ trip, sent }) => me.conversation(trip).delete(sent), { trip, sent })
     await status('3 results')
     assert.deepEqual(await results.locator('mark').allInnerTexts(), ['café', 'CAFE', 'Café'])
+    await field.fill('')
+  })
+
+  await t.test('finds what the app calls files, and shows neither their made-up names nor style marks', async () => {
+    await leader.evaluate(async id => {
+      const chat = me.conversation(id)
+      await chat.post({ files: [new File(['1'], 'voice.webm', { type: 'audio/webm' })] })
+      await chat.post({ files: [new File(['1'], 'picture.jpeg', { type: 'image/jpeg' })] })
+      await chat.post('We meet at *Mill Lane* _sharp_')
+    }, notes)
+    for (const [query, shown] of [
+      ['Voice note', 'Voice note'],
+      ['photos', 'photos'],
+      ['voice', 'Voice note'],
+      ['mill', 'We meet at Mill Lane sharp'],
+      ['photo', 'photo'],
+    ] as const) {
+      await field.fill(query)
+      await becomes(() => results.locator('.result-text > bdi:last-child').allInnerTexts(), [shown])
+    }
+    await field.fill('webm')
+    await status('No message on this device has these words.')
     await field.fill('')
   })
 

@@ -147,6 +147,20 @@ test('a new device is announced, and gets the history after both compare a code'
   await phone.getByText('answer the request there').waitFor()
   await alice.getByText('asks for your message history').waitFor()
   await screenshots(alice, 'banners')
+  for (const [first, second] of [
+    [alice, phone],
+    [phone, alice],
+  ] as const) {
+    await press(alice, 'Answer')
+    await second.locator('.secret').waitFor()
+    await press(first, 'They differ')
+    await problem(first, 'The codes differ, so the transfer was stopped')
+    await problem(second, 'If the codes differed, somebody may have interfered')
+    await screenshots(phone, 'transfer-differs')
+    await press(alice, 'OK')
+    await press(phone, 'Start again')
+    await phone.getByText('answer the request there').waitFor()
+  }
   await press(alice, 'Answer')
   const [sent, received] = await Promise.all([alice, phone].map(page => page.locator('.secret').innerText()))
   assert.match(sent!, /^\d{3} \d{3} \d{3}$/)
@@ -335,8 +349,20 @@ test('an account is exported and deleted, and its other device asks before it er
   await submit(bob, 'Type “delete” to confirm', 'no')
   await problem(bob, 'Type the word')
   await screenshots(bob, 'delete-account')
+  const shown: string[] = []
+  await bob.exposeFunction('noteShown', (text: string) => shown.push(text))
+  await bob.evaluate(() => {
+    new MutationObserver(() => {
+      for (const { textContent } of document.querySelectorAll('[role=alert], .toast'))
+        Reflect.get(window, 'noteShown')(textContent)
+    }).observe(document.body, { subtree: true, childList: true, characterData: true })
+  })
   await submit(bob, 'Type “delete” to confirm', 'Delete ')
   await bob.getByText('This browser has erased its messages.').waitFor()
+  assert.deepEqual(
+    shown.filter(text => !text.startsWith('Type the word')),
+    [],
+  )
   assert.deepEqual(await storedFor(bob, 'did:example:bob'), [])
   await screenshots(bob, 'account-deleted')
   await press(bob, 'OK')

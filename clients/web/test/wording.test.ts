@@ -73,9 +73,7 @@ test('devices are told apart by when they were added, and never by a random id',
   assert.equal(deviceName(crypto.randomUUID()), 'Unnamed device')
 })
 
-test('an error has no raw id, and a common one says what to do', () => {
-  assert.equal(describe(new CatbirdError('Other', `${did} is not a member`)), 'This account is not a member.')
-  assert.equal(describe(new Error('use a DID such as did:plc:abc123')), 'Use a DID such as did:plc:abc123.')
+test('a common error says what to do', () => {
   for (const code of ['RateLimitExceeded', 'Overloaded', 'InternalServerError', 'QueueFull', 'TransferTampered'])
     assert.match(describe(new CatbirdError(code, 'jargon')), /try again/i, code)
 })

@@ -1,5 +1,5 @@
 // The dialogs that ask for the recovery code.
-import { newRecoveryCode, type HistoryProgress } from '@catbird/client/archive'
+import type { HistoryProgress } from '@catbird/client/archive'
 import { listBackups, replaceBackup, restoreBackups, startBackup } from '@catbird/client/backup'
 import { useState } from 'preact/hooks'
 import { askAbout, loadDevices } from '../session/devices.js'
@@ -14,6 +14,7 @@ import { confirm, Dialog, toast } from '../ui/index.js'
 import { Progress } from '../ui/Progress.js'
 import { BackupList } from './BackupList.js'
 import { Shortfall } from './Shortfall.js'
+import { useShownCode } from './shown.js'
 
 /** Only Apple's browsers have this property. It is true on the Home Screen. */
 const isInSafari = () => Reflect.get(navigator, 'standalone') === false
@@ -69,10 +70,11 @@ export function NewCode({ replaces = false }: { replaces?: boolean }) {
   const { me } = useSession()
   const { account, hide } = useShell()
   const action = useAction()
-  const [shown] = useState(newRecoveryCode)
+  const [shown, markUsed] = useShownCode('shownCode')
   const [code, setCode] = useState('')
   async function start() {
     await startBackup(me, code, { shown })
+    markUsed()
     setPreference(account, 'backupOffered', 'done')
     toast(t('The automatic backup is on. This code opens it.'))
     hide()

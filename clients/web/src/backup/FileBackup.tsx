@@ -1,4 +1,4 @@
-import { exportHistory, importHistory, newRecoveryCode, type HistoryProgress } from '@catbird/client/archive'
+import { exportHistory, importHistory, type HistoryProgress } from '@catbird/client/archive'
 import { useRef, useState } from 'preact/hooks'
 import { IncludeFiles } from '../media/FileSpace.js'
 import { saveFile } from '../platform/save.js'
@@ -11,18 +11,20 @@ import { Form, VerbatimField } from '../ui/Form.js'
 import { useAction } from '../ui/hooks.js'
 import { Dialog, toast } from '../ui/index.js'
 import { Progress } from '../ui/Progress.js'
+import { useShownCode } from './shown.js'
 
 export function CreateBackup() {
   const { me } = useSession()
   const { account, hide } = useShell()
   const action = useAction()
-  const [code] = useState(newRecoveryCode)
+  const [code, markUsed] = useShownCode('shownFileCode')
   const [files, setFiles] = useState(true)
   const [progress, onProgress] = useState<HistoryProgress | undefined>(undefined)
   async function save(signal: AbortSignal) {
     const archive = exportHistory(me, code, { files, signal, onProgress })
     const headers = { 'content-type': 'application/octet-stream' }
     saveFile(await new Response(archive, { headers }).blob(), 'history', 'catbird')
+    markUsed()
     setPreference(account, 'backupSuggested', 'done')
     toast(t('The backup is in your downloads.'))
     hide()

@@ -1,5 +1,6 @@
 import type { ConversationInfo } from '@catbird/client'
 import {
+  historyRequests,
   ownHistoryRequest,
   requestHistory,
   type HistoryOptions,
@@ -14,15 +15,19 @@ import { preference, setPreference } from '../session/preferences.js'
 import { useSession, type Session } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { shortTitleOf } from '../session/titles.js'
+import { codeOf, describe, transferEnded } from '../text/errors.js'
 import { deviceName, formatList, listFormat } from '../text/format.js'
 import { isolate } from '../text/text.js'
-import { t } from '../text/translate.js'
+import { sentences, t } from '../text/translate.js'
 import { Problem } from '../ui/Form.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
 import { Dialog, toast } from '../ui/index.js'
 import { Progress } from '../ui/Progress.js'
 import { rich } from '../ui/rich.js'
 import { Shortfall } from './Shortfall.js'
+
+/** How often a device that shows the code checks whether the other one has stopped. */
+const CHECK_MS = 2000
 
 interface Props {
   title: string
@@ -32,23 +37,33 @@ interface Props {
   code: (signal: AbortSignal) => Promise<{ code: string; deviceId: string } | undefined>
   /** Runs the transfer. It returns the success text, followed by texts that describe what is missing. */
   transfer: (options: HistoryOptions) => Promise<string[]>
-  end: () => Promise<void>
+  isOpen: () => Promise<boolean>
+  /** Ends the request. If `isFinal`, the user does not want another. */
+  end: (isFinal: boolean) => Promise<void>
+  /** Makes a new request, which only the new device can do. */
+  restart?: () => void
   /** What the user can choose beside the code. */
   choices?: VNode
 }
 
 /** One side of a transfer: the comparison of the code, and then the progress. Closing it pauses the transfer. */
-function Transfer({ title, instruction, code, transfer, end, choices }: Props) {
+function Transfer({ title, instruction, code, transfer, isOpen, end, restart, choices }: Props) {
   const { account, show, hide } = useShell()
   const action = useAction()
   const [confirmed, setConfirmed] = useState(false)
   const [progress, setProgress] = useState<HistoryProgress | undefined>(undefined)
-  const shown = useLoaded(async signal => (await code(signal)) ?? 'compared', [])
+  /** Why the request has ended. Trying it again cannot help then. */
+  const [stopped, setStopped] = useState('')
+  const noteEnd = (error: unknown): never => {
+    if (['TransferEnded', 'TransferTampered'].includes(codeOf(error) ?? '')) setStopped(describe(error))
+    throw error
+  }
+  const shown = useLoaded(async signal => (await code(signal).catch(noteEnd)) ?? 'compared', [])
   const start = () => {
     if (typeof shown.value === 'object') recognizeDevice(account, shown.value.deviceId)
     setConfirmed(true)
     action.run(async signal => {
-      const texts = await transfer({ signal, onProgress: setProgress })
+      const texts = await transfer({ signal, onProgress: setProgress }).catch(noteEnd)
       if (texts.length > 1) show(<Shortfall texts={texts} />)
       else {
         toast(texts[0])
@@ -58,13 +73,45 @@ function Transfer({ title, instruction, code, transfer, end, choices }: Props) {
   }
   const cancel = () => {
     hide()
-    end().catch(toast)
+    end(true).catch(toast)
+  }
+  const differ = () => {
+    setStopped(t('The codes differ, so the transfer was stopped. Somebody may have interfered with it.'))
+    action.run(() => end(false))
   }
   useEffect(() => {
     if (shown.value === 'compared') start()
   }, [shown.value])
   const comparison = !confirmed && typeof shown.value === 'object' && shown.value
   const problem = shown.error ?? action.error
+  useEffect(() => {
+    if (!comparison || stopped) return
+    const check = async () => {
+      if (!(await isOpen())) setStopped(before => before || transferEnded())
+    }
+    const timer = setInterval(() => void check().catch(console.warn), CHECK_MS)
+    return () => {
+      clearInterval(timer)
+    }
+  }, [comparison, stopped])
+  if (stopped)
+    return (
+      <Dialog key="stopped" title={title} onClose={hide}>
+        <Problem text={sentences(stopped, !restart && t('You can start again on the new device.'))} />
+        <Problem text={action.error === stopped ? '' : action.error} />
+        <div class="dialog-actions">
+          <button
+            class="primary"
+            aria-disabled={action.busy}
+            onClick={() => {
+              action.run(() => end(false).then(restart ?? hide))
+            }}
+          >
+            {restart ? t('Start again') : t('OK')}
+          </button>
+        </div>
+      </Dialog>
+    )
   return (
     <Dialog title={title} onClose={hide}>
       <div class="stack" aria-live="polite">
@@ -89,7 +136,9 @@ function Transfer({ title, instruction, code, transfer, end, choices }: Props) {
       </div>
       <Problem text={problem} />
       <div class="dialog-actions">
-        <button onClick={cancel}>{comparison ? t('They differ') : t('Cancel the transfer')}</button>
+        <button onClick={comparison ? differ : cancel}>
+          {comparison ? t('They differ') : t('Cancel the transfer')}
+        </button>
         {comparison && (
           <button class="primary" onClick={start}>
             {t('The codes match')}
@@ -131,7 +180,7 @@ export function ReceiveHistory() {
   const { me } = session
   const { account, hide } = useShell()
   const listed = useDevices().value?.others
-  const { value, error } = useLoaded(async () => {
+  const { value, error, reload } = useLoaded(async () => {
     const { others } = await loadDevices(me, account)
     // A confirmed transfer needs no other device once its archive is uploaded.
     if (others.length > 0 || (await ownHistoryRequest(me))?.confirmed)
@@ -153,6 +202,7 @@ export function ReceiveHistory() {
   )
   return (
     <Transfer
+      key={request.expiresAt}
       title={title}
       instruction={t(
         'Open Catbird on {devices}, and answer the request there. If you no longer have it, remove it in the settings.',
@@ -167,10 +217,12 @@ export function ReceiveHistory() {
         const received = t('Received {count, plural, one {# message} other {# messages}}.', { count: messages })
         return [received, ...describeMissing(incomplete, session)]
       }}
-      end={async () => {
+      isOpen={async () => !!(await ownHistoryRequest(me))}
+      end={async isFinal => {
         await request.cancel()
-        setPreference(account, 'historyOffered', 'dismissed')
+        setPreference(account, 'historyOffered', isFinal ? 'dismissed' : '')
       }}
+      restart={reload}
     />
   )
 }
@@ -206,6 +258,7 @@ export function SendHistory({ request, onUnfinished }: { request: HistoryRequest
           ),
         ]
       }}
+      isOpen={async () => (await historyRequests(session.me)).some(({ id }) => id === request.id)}
       end={() => request.reject()}
       choices={<IncludeFiles checked={files} onChange={setFiles} />}
     />

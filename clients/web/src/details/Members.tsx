@@ -56,7 +56,7 @@ export function Members({ chat }: { chat: Conversation }) {
     return () => {
       clearInterval(timer)
     }
-  }, [chat, info.members])
+  }, [chat, info.members, menu?.did])
 
   const all = [...new Set([...info.members, ...(info.directWith ? [info.directWith] : [])])]
   const rank = (did: string) => (did === me.did ? 0 : info.admins.includes(did) ? 1 : 2)
@@ -142,6 +142,7 @@ export function Members({ chat }: { chat: Conversation }) {
           <MemberItems
             chat={chat}
             did={menu.did}
+            isInvited={invitees.includes(menu.did)}
             blocked={blocked}
             onBlocked={setBlocked}
             onCompare={setCompared}
@@ -165,13 +166,15 @@ export function Members({ chat }: { chat: Conversation }) {
 interface ItemsProps {
   chat: Conversation
   did: string
+  /** Only somebody who has accepted can become an admin. */
+  isInvited: boolean
   blocked: string[]
   onBlocked: (blocked: string[]) => void
   onCompare: (did: string) => void
   onRemove: () => void
 }
 
-function MemberItems({ chat, did, blocked, onBlocked, onCompare, onRemove }: ItemsProps) {
+function MemberItems({ chat, did, isInvited, blocked, onBlocked, onCompare, onRemove }: ItemsProps) {
   const session = useSession()
   const { me } = session
   const { info } = chat
@@ -212,7 +215,7 @@ function MemberItems({ chat, did, blocked, onBlocked, onCompare, onRemove }: Ite
           {t('Safety number')}
         </MenuItem>
       )}
-      {mayGovern(info, me.did) && (
+      {mayGovern(info, me.did) && (isAdmin || !isInvited) && (
         <MenuItem icon="group" onClick={start(() => (isAdmin ? chat.dismiss(did) : chat.appoint(did)))}>
           {isAdmin ? t('Dismiss as admin') : t('Make admin')}
         </MenuItem>

@@ -105,7 +105,7 @@ function List({ chat, tab, onShow }: Props & { tab: Tab }) {
         }}
       />
     ) : isPlayable(file) ? (
-      <Player chat={chat} file={file}>
+      <Player chat={chat} messageId={entry.id} file={file}>
         <Download chat={chat} file={file} />
       </Player>
     ) : (

@@ -290,12 +290,17 @@ export class Draft {
   #interruptEdit(): void {
     const { editing } = this
     this.editing = undefined
-    if (editing && editing.text !== editing.entry.text) this.#keepEdit(editing.text)
+    if (editing && editing.text !== editing.entry.text) this.#keepEdit(editing.text, editing.entry)
   }
 
-  #keepEdit(text: string): void {
-    this.#text = joinLines(this.#text, text)
-    toast(t('Your edit was not saved. Its text is in the message field.'))
+  /** Moves the text of an edit to the draft, unless it would outlive a disappearing message there. */
+  #keepEdit(text: string, entry?: MessageEntry): void {
+    if (!entry?.expiresAt) this.#text = joinLines(this.#text, text)
+    toast(
+      entry?.expiresAt
+        ? t('Your edit was not saved.')
+        : t('Your edit was not saved. Its text is in the message field.'),
+    )
   }
 
   /** Ends the edit, or else the reply. */
@@ -370,7 +375,7 @@ export class Draft {
 
   /** Reopens an edit that has failed. If the user has typed something else since, the field keeps that text. */
   #resume(failed: Edit): void {
-    if (this.editing ?? this.#text) this.#keepEdit(failed.text)
+    if (this.editing ?? this.#text) this.#keepEdit(failed.text, failed.entry)
     else this.editing = failed
   }
 
@@ -426,7 +431,7 @@ export class Draft {
   }
 
   #save(): void {
-    const edit = [this.editing, this.#sentEdit].find(one => one && one.text !== one.entry.text)
+    const edit = [this.editing, this.#sentEdit].find(one => one && one.text !== one.entry.text && !one.entry.expiresAt)
     const own = { editedId: edit?.entry.id, editedText: edit?.text }
     const { editedId, editedText } = (edit ?? this.#hasSavedEdit) ? own : load(this.#key)
     const saved = { text: this.#text, replyTo: this.#replyId, poll: this.#poll, editedId, editedText }

@@ -10,13 +10,14 @@ import { isOpen } from '../session/rights.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { codeOf } from '../text/errors.js'
+import { lookOf } from '../text/lookalike.js'
 import { wordName } from '../text/names.js'
 import { plain } from '../text/text.js'
-import { t } from '../text/translate.js'
+import { sentences, t } from '../text/translate.js'
 import { Centered } from '../ui/Centered.js'
 import { Form, Problem } from '../ui/Form.js'
 import { useAction, useEvents, useLoaded } from '../ui/hooks.js'
-import { Avatar } from '../ui/index.js'
+import { Avatar, toast } from '../ui/index.js'
 import { rich } from '../ui/rich.js'
 import { Screen } from '../ui/Screen.js'
 import { useRequests } from './requests.js'
@@ -94,12 +95,17 @@ export function Join({ link, onBack }: { link: JoinLink; onBack: () => void }) {
   const { isDone, hasEnded, status } = useLinkCheck(location.hash, useShell().account.options)
   useEvents(me, 'conversation', 'change')
   const isOwn = link.creator === me.did
-  const joined = isOwn ? undefined : me.conversations().find(({ id, info }) => id === status?.convoId && isOpen(info))
+  const groups = me.conversations().filter(({ info }) => isOpen(info) && !info.direct)
+  // The server has forgotten the group of an ended link, so only the link's name can lead there.
+  const named = groups.filter(({ info }) => hasEnded && link.name !== '' && lookOf(info.name) === lookOf(link.name))
+  const joined = named.length === 1 ? named[0] : groups.find(({ id }) => !isOwn && id === status?.convoId)
   // The user may have been removed while the app was closed.
   const inbox = useLoaded(() => me.loadInbox(), [me])
   const isCurrent = !!(inbox.value ?? inbox.error)
   useEffect(() => {
-    if (joined && isCurrent) navigate(routeOf(joined.id))
+    if (!joined || !isCurrent) return
+    if (hasEnded) toast(t('That link has ended. You are in a group of that name.'))
+    navigate(routeOf(joined.id))
   }, [joined, isCurrent])
   useLayoutEffect(
     () => () => {
@@ -116,9 +122,11 @@ export function Join({ link, onBack }: { link: JoinLink; onBack: () => void }) {
   return (
     <Centered title={t('Join a group')} onBack={onBack}>
       <Avatar name={link.name} />
-      {hasEnded ? (
-        <Problem text={linkHasEnded()} />
-      ) : isOwn ? (
+      {hasEnded && !joined ? (
+        <Problem
+          text={sentences(linkHasEnded(), groups.length > 0 && t('If you are a member, the group is in your list.'))}
+        />
+      ) : isOwn && !joined ? (
         <p>
           {link.name
             ? rich('This is your link to {group}. Send it to those who should join.', {

@@ -5,13 +5,12 @@ import { NotifyMe } from '../notifications/Notifications.js'
 import { Name } from '../people/Name.js'
 import { navigate, routeOf, WAITING } from '../platform/route.js'
 import { useDismissals, useDismissed } from '../session/dismissed.js'
-import { isInvitation } from '../session/rights.js'
 import { useSession } from '../session/session.js'
 import { plain } from '../text/text.js'
 import { t } from '../text/translate.js'
 import { Centered } from '../ui/Centered.js'
-import { useEvents, useLoaded } from '../ui/hooks.js'
-import { Avatar, Icon } from '../ui/index.js'
+import { useAction, useEvents, useLoaded } from '../ui/hooks.js'
+import { Avatar, Icon, toast } from '../ui/index.js'
 import { Link } from '../ui/Link.js'
 import { rich, richList } from '../ui/rich.js'
 import { isInsideApp, LeaveApp, PasteLink } from './Browser.js'
@@ -39,19 +38,21 @@ export function WaitingPane({ onBack }: { onBack: () => void }) {
       clearInterval(timer)
     }
   }, [waiting?.length])
-  const joined = me.inbox().find(chat => chat.info.accepted && !chat.info.direct && !before.includes(chat))
-  const isAnswered =
-    waiting?.length === 0 &&
-    (joined !== undefined || (own?.length === 0 && me.inbox().some(({ info }) => isInvitation(info))))
+  const [asked] = useState(() => new Set<string>())
+  for (const { creator } of waiting ?? []) asked.add(creator)
+  // An invitation from somebody else is not the answer.
+  const arrived = me.inbox().filter(chat => !chat.info.direct && !before.includes(chat))
+  const answer =
+    arrived.find(({ info }) => info.accepted) ?? arrived.find(({ info }) => info.members.some(did => asked.has(did)))
+  const route = waiting?.length === 0 && answer && routeOf(answer.id)
   useEffect(() => {
-    if (isAnswered && joined) navigate(routeOf(joined.id))
-    else if (isAnswered) onBack()
-  }, [isAnswered])
+    if (route) navigate(route)
+  }, [route])
   return (
     <Centered title={t('Waiting')} onBack={onBack}>
       <Icon name="clock" />
       {own?.map(request => (
-        <Request key={request.creator + request.at} {...request} onDismissed={onBack} />
+        <Request key={request.creator + request.at} request={request} onDismissed={onBack} />
       ))}
       {!own && <p class="muted">{error ?? t('Loading…')}</p>}
       {!!waiting?.length && (isInsideApp() ? <LeaveApp /> : <NotifyMe />)}
@@ -66,7 +67,10 @@ export function WaitingPane({ onBack }: { onBack: () => void }) {
   )
 }
 
-function Request({ creator, admins = [], name, at, ended, onDismissed }: OwnJoinRequest & { onDismissed: () => void }) {
+function Request({ request, onDismissed }: { request: OwnJoinRequest; onDismissed: () => void }) {
+  const { creator, admins = [], name, at, ended } = request
+  const { me } = useSession()
+  const { busy, run } = useAction(toast)
   const [isDismissed, dismiss] = useDismissed('request', at)
   if (isDismissed) return null
   const names = richList([creator, ...admins].map(did => <Name key={did} did={did} />))
@@ -77,19 +81,21 @@ function Request({ creator, admins = [], name, at, ended, onDismissed }: OwnJoin
           ? rich('You have asked to join {group}.', { group: <GroupName name={name} /> })
           : t('You have asked to join a group.')}{' '}
         {ended
-          ? t('The link has ended before you were let in. Ask a member for a new one.')
+          ? t('Your request has ended before you were let in. Ask a member for a new link.')
           : rich('<b>{names}</b> can let you in. The group then appears in your list.', { names })}
       </p>
-      {ended && (
-        <button
-          onClick={() => {
-            dismiss()
+      <button
+        aria-disabled={busy}
+        onClick={() => {
+          run(async () => {
+            if (ended) dismiss()
+            else await me.withdrawJoinRequest(request)
             onDismissed()
-          }}
-        >
-          {t('Dismiss')}
-        </button>
-      )}
+          })
+        }}
+      >
+        {ended ? t('Dismiss') : t('Withdraw the request')}
+      </button>
     </>
   )
 }

@@ -6,7 +6,7 @@ import { formatSize } from '../text/format.js'
 import { t } from '../text/translate.js'
 import { Icon } from '../ui/index.js'
 import { Marked, matchesIn } from '../ui/Marked.js'
-import { isPicture, isPlayable, isVoice, keyOf, save, useDownload } from './downloads.js'
+import { isPicture, isPlayable, isUnnamed, isVoice, keyOf, save, useDownload } from './downloads.js'
 import { Photo } from './Photo.js'
 import { Player } from './Player.js'
 
@@ -17,6 +17,7 @@ interface Props {
 }
 
 interface FilesProps extends Props {
+  messageId: string
   files: Attachment[]
   onEnlarge: (file: Attachment) => void
 }
@@ -33,7 +34,7 @@ function rowsOf(pictures: Attachment[]): Attachment[][] {
 }
 
 /** The attachments of a message. An invitation shows no pictures, and fetches nothing without a click. */
-export function Files({ chat, files, query, onEnlarge }: FilesProps) {
+export function Files({ chat, messageId, files, query, onEnlarge }: FilesProps) {
   const { account } = useShell()
   const accepted = chat.info.accepted || (!isInvitation(chat.info) && wasAccepted(account, chat))
   const pictures = accepted ? files.filter(isPicture) : []
@@ -60,10 +61,10 @@ export function Files({ chat, files, query, onEnlarge }: FilesProps) {
           ))}
         </div>
       )}
-      {pictures.filter(({ name }) => matchesIn(name, query).length > 0).map(download)}
+      {pictures.filter(({ name }) => !isUnnamed(name) && matchesIn(name, query).length > 0).map(download)}
       {others.map(file =>
         accepted && isPlayable(file) ? (
-          <Player key={keyOf(file)} chat={chat} file={file}>
+          <Player key={keyOf(file)} chat={chat} messageId={messageId} file={file}>
             {download(file)}
           </Player>
         ) : (

@@ -4,22 +4,24 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { t } from '../text/translate.js'
 import { useObjectUrl } from '../ui/hooks.js'
 import { Icon } from '../ui/index.js'
-import { isVoice, save, useDownload } from './downloads.js'
+import { isVoice, keyOf, save, useDownload } from './downloads.js'
 import { Frame, usePreviewUrl } from './Frame.js'
-import { pauseOthers, Voice } from './Voice.js'
+import { pauseOthers } from './playback.js'
+import { Voice } from './Voice.js'
 
 /** The browser's media controls need at least this many pixels. */
 const [MIN_WIDTH, MIN_HEIGHT] = [200, 120]
 
 interface Props {
   chat: Conversation
+  messageId: string
   file: Attachment
   /** The row that names the file, and saves it. */
   children: ComponentChildren
 }
 
 /** A video or a sound. It is fetched on a click, and as a whole, because only the whole file can be verified. */
-export function Player({ chat, file, children }: Props) {
+export function Player({ chat, messageId, file, children }: Props) {
   const [blob, setBlob] = useState<Blob>()
   const [broken, setBroken] = useState(false)
   const { status, running, toggle } = useDownload(chat, file, setBlob)
@@ -50,7 +52,7 @@ export function Player({ chat, file, children }: Props) {
   if (isVoice(file) && blob && !broken)
     return (
       <div class="player">
-        <Voice blob={blob} onError={media.onError} />
+        <Voice blob={blob} origin={{ chat, messageId, key: keyOf(file) }} onError={media.onError} />
       </div>
     )
   const content = broken ? (

@@ -1,28 +1,34 @@
-import { useRef } from 'preact/hooks'
+import { useLayoutEffect, useRef } from 'preact/hooks'
 import { useRefresh } from '../platform/refresh.js'
 import { formatLength } from '../text/format.js'
 import { t } from '../text/translate.js'
-import { useObjectUrl } from '../ui/hooks.js'
 import { Icon } from '../ui/index.js'
+import { releaseAudio, takeAudio, type Origin } from './playback.js'
 
 const SPEEDS = [1, 1.5, 2]
 
-export function pauseOthers({ currentTarget }: Event): void {
-  for (const other of document.querySelectorAll<HTMLMediaElement>('audio, video'))
-    if (other !== currentTarget) other.pause()
-}
-
-/** A recording that does not state its length reveals it after a seek to its end. */
-function findLength({ currentTarget: audio }: { currentTarget: HTMLAudioElement }): void {
-  if (audio.duration !== Infinity || !audio.paused) return
-  audio.addEventListener('seeked', () => (audio.currentTime = 0), { once: true })
-  audio.currentTime = 86_400
+interface Props {
+  blob: Blob
+  /** Without it, the voice note stops when it leaves the screen. */
+  origin?: Origin
+  onError?: () => void
 }
 
 /** Plays a voice note. In a message on a phone, the browser's own controls leave no room for seeking. */
-export function Voice({ blob, onError }: { blob?: Blob; onError?: () => void }) {
+export function Voice({ blob, origin, onError }: Props) {
   const audio = useRef<HTMLAudioElement>(null)
+  const holder = useRef<HTMLSpanElement>(null)
   const refresh = useRefresh()
+  useLayoutEffect(() => {
+    const element = (audio.current = takeAudio(blob, origin?.key))
+    element.onpause = element.ontimeupdate = element.ondurationchange = refresh
+    element.onerror = onError ?? null
+    holder.current?.append(element)
+    refresh()
+    return () => {
+      releaseAudio(element, origin)
+    }
+  }, [blob])
   const { paused = true, currentTime = 0, duration = 0, playbackRate: speed = 1 } = audio.current ?? {}
   const length = Number.isFinite(duration) ? duration : 0
   const time = `${formatLength(Math.min(currentTime, length))} / ${formatLength(length)}`
@@ -43,17 +49,7 @@ export function Voice({ blob, onError }: { blob?: Blob; onError?: () => void }) 
   }
   return (
     <div class="voice" role="group" aria-label={t('Voice note')}>
-      <audio
-        ref={audio}
-        src={useObjectUrl(blob)}
-        preload="metadata"
-        onLoadedMetadata={findLength}
-        onPlay={pauseOthers}
-        onError={onError}
-        onPause={refresh}
-        onTimeUpdate={refresh}
-        onDurationChange={refresh}
-      />
+      <span ref={holder} hidden />
       <button type="button" class="icon-button primary" aria-label={paused ? t('Play') : t('Pause')} onClick={toggle}>
         <Icon name={paused ? 'play' : 'pause'} />
       </button>

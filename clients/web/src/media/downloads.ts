@@ -25,6 +25,9 @@ export const isPlayable = ({ type }: Attachment): boolean => /^(audio|video)\/(?
 export const isVoice = ({ name, type, size }: Pick<Attachment, 'name' | 'type' | 'size'>): boolean =>
   /^voice\.(webm|m4a)$/.test(name) && /^audio\/(webm|mp4)$/.test(type) && size <= MAX_VOICE_BYTES
 
+/** Reports whether the app has made up a file's name, to hide the real one or for a recording. */
+export const isUnnamed = (name: string): boolean => /^(picture|video|voice)\.\w+$/.test(name)
+
 /** Identifies the content. The URL of a pending file changes when it is uploaded. */
 export const keyOf = ({ type, sha256, key }: Attachment): string => [type, sha256.join(), key.join()].join(' ')
 

@@ -27,6 +27,7 @@ export function Body(props: Props) {
     <>
       <Files
         chat={chat}
+        messageId={entry.id}
         files={entry.files}
         query={query}
         onEnlarge={file => {

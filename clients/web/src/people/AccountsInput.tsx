@@ -1,7 +1,6 @@
 import { useId, useRef, useState } from 'preact/hooks'
 import { resolveTyped } from '../session/resolve.js'
 import { useSession } from '../session/session.js'
-import { lookOf } from '../text/lookalike.js'
 import { t } from '../text/translate.js'
 import { PENDING } from '../text/unknown.js'
 import { useLoaded } from '../ui/hooks.js'
@@ -9,7 +8,7 @@ import { Avatar, Icon } from '../ui/index.js'
 import { Checklist } from './Checklist.js'
 import { byName, findPeople } from './find.js'
 import { Face } from './Person.js'
-import { completeName, knownPeople } from './Suggestions.js'
+import { completeName, knownPeople, personNamed } from './Suggestions.js'
 
 interface Props {
   /** The DIDs of known people, and the handles or profile URLs of others as the user has typed them. */
@@ -29,13 +28,12 @@ const split = (text: string) => text.split(/[\s,;、，；]+/).filter(Boolean)
  */
 export function AccountsInput({ value, onChange, label = t('People'), members }: Props) {
   const session = useSession()
-  const [typed, setTyped] = useState('')
+  const [typed, setTyped] = useState({ text: '', accounts: new Array<string>() })
   const [isUsed, setUsed] = useState(!members)
   const field = useRef<HTMLInputElement>(null)
   const id = useId()
-  const words = split(typed)
-  const text = value.slice(value.length - words.length).join() === words.join() ? typed : ''
-  const chosen = value.slice(0, value.length - split(text).length)
+  const before = value.slice(0, value.length - typed.accounts.length)
+  const [text, chosen] = [...before, ...typed.accounts].join() === value.join() ? [typed.text, before] : ['', value]
   const everybody = knownPeople(session)
   const known = isUsed ? everybody.filter(did => !members?.includes(did)) : []
   const chips = chosen.filter(account => !known.includes(account))
@@ -45,14 +43,17 @@ export function AccountsInput({ value, onChange, label = t('People'), members }:
       ? account
       : (known.find(did => session.personOf(did).handle === account.replace(/^[@＠]/, '').toLowerCase()) ??
         completeName(session, account))
-  /** In a pasted list, a whole name stands for the only known person who has it. */
+  /** A name stands for one person. Its words are taken singly only if that cannot choose a namesake by accident. */
   const accountsIn = (item: string) => {
-    const named = known.filter(did => lookOf(session.personOf(did).displayName ?? '') === lookOf(item))
-    return named.length === 1 && lookOf(item) !== '' && !/[.:]\S/.test(item) ? named : split(item)
+    const named = personNamed(session, item)
+    const words = split(item)
+    const isKnown = (word: string) => completeName(session, word) !== word
+    const isName = !/[.:]\S/.test(item) && words.some(isKnown) && !words.every(isKnown)
+    return named && words.length > 1 ? [named] : isName ? [item.trim()] : words
   }
   const change = (accounts: string[], rest = '') => {
-    setTyped(rest)
-    onChange([...new Set(accounts.map(didOf)), ...split(rest)])
+    setTyped({ text: rest, accounts: accountsIn(rest) })
+    onChange([...new Set(accounts.map(didOf)), ...accountsIn(rest)])
   }
   const onKeyDown = (event: KeyboardEvent) => {
     if (event.isComposing) return

@@ -4,6 +4,7 @@ import { contactsIn } from '../session/names.js'
 import { useSession } from '../session/session.js'
 import { shortTitleOf } from '../session/titles.js'
 import { t } from '../text/translate.js'
+import { useLoaded } from '../ui/hooks.js'
 import { Face, Who } from './Person.js'
 
 const PAGE = 100
@@ -22,7 +23,8 @@ export function Checklist({ found, chosen, members, onChange }: Props) {
   const session = useSession()
   const { me } = session
   const [limit, setLimit] = useState(PAGE)
-  const excluded = new Set([me.did, ...members])
+  const { value: blocked = [] } = useLoaded(() => me.blocks(), [me])
+  const excluded = new Set([me.did, ...members, ...blocked])
   const peopleIn = ({ info }: Conversation) => contactsIn(info).filter(did => !excluded.has(did))
   const groups = me.inbox().filter(chat => !chat.info.direct && peopleIn(chat).length > 0)
   return (
@@ -50,6 +52,7 @@ export function Checklist({ found, chosen, members, onChange }: Props) {
             <label key={did}>
               <Face did={did} />
               <Who did={did} stacked />
+              {blocked.includes(did) && <small class="member-badge">{t('Blocked')}</small>}
               <input
                 type="checkbox"
                 checked={chosen.includes(did)}

@@ -1,5 +1,6 @@
 import { contactsIn } from '../session/names.js'
 import { useSession, type Session } from '../session/session.js'
+import { lookOf } from '../text/lookalike.js'
 import { t } from '../text/translate.js'
 import { byName, findPeople } from './find.js'
 import { Face, Who } from './Person.js'
@@ -15,11 +16,18 @@ export function knownPeople({ me }: Session): string[] {
   return [...dids].slice(0, MAX_KNOWN)
 }
 
-/** Returns the DID of the only known person with this user name, such as anna for anna.test, or else what was typed. */
+/** Returns the only known person who has this whole name. What looks like a handle is no name. */
+export function personNamed(session: Session, typed: string): string | undefined {
+  const look = /[.:]\S/.test(typed) ? '' : lookOf(typed)
+  const [did, other] = knownPeople(session).filter(did => lookOf(session.personOf(did).displayName ?? '') === look)
+  return look === '' || other ? undefined : did
+}
+
+/** Returns the only known person with this user name, such as anna for anna.test, or name, or else what was typed. */
 export function completeName(session: Session, typed: string): string {
   const name = typed.replace(/^[@＠]/, '').toLowerCase()
   const [did, other] = knownPeople(session).filter(did => session.personOf(did).handle?.split('.')[0] === name)
-  return did && !other ? did : typed
+  return (did ? !other && did : personNamed(session, typed)) || typed
 }
 
 /** The known people who match a part of a name or a handle, or the most recent ones. */

@@ -1,11 +1,33 @@
 // The results of one search, as far as the user has asked for them.
-import type { Conversation, MessageEntry, Person, SearchResult } from '@catbird/client'
+import type { Attachment, Conversation, FileKind, MessageEntry, Person, SearchResult } from '@catbird/client'
+import { isUnnamed } from '../media/downloads.js'
 import type { Session } from '../session/session.js'
+import { unstyled } from '../text/styles.js'
+import { countFiles } from '../text/summary.js'
 import { plain } from '../text/text.js'
+import { t } from '../text/translate.js'
 import { around, matchesIn } from '../ui/Marked.js'
 
 const PAGE = 30
 export const MAX_RESULTS = 300
+
+/** Returns each of the app's words for the files that it names itself, with the start of their names. */
+const labels = (): [label: string, start: string][] => [
+  [t('Voice note'), 'voice.'],
+  [t('Picture'), 'picture.'],
+  [t('Video'), 'video.'],
+  ...[1, 2].flatMap((count): [string, string][] => {
+    const word = (kind: FileKind) => countFiles(count, kind).replace(/\d\s*/, '')
+    return [
+      [word('audio'), 'voice.'],
+      [word('image'), 'picture.'],
+      [word('video'), 'video.'],
+    ]
+  }),
+]
+
+const namesOf = ({ name }: Attachment): string[] =>
+  isUnnamed(name) ? labels().flatMap(([label, start]) => (name.startsWith(start) ? label : [])) : [name]
 
 export interface Result extends Pick<MessageEntry, 'id' | 'key' | 'sender' | 'at'> {
   chat: Conversation
@@ -30,7 +52,11 @@ export class Finder {
     private readonly query: string,
     private readonly onChange: () => void,
   ) {
-    this.#stream = (chat ?? session.me).search(query, { people, signal: this.#controller.signal })
+    this.#stream = (chat ?? session.me).search(query, {
+      people,
+      labels: Object.fromEntries(labels()),
+      signal: this.#controller.signal,
+    })
   }
 
   /** Starts the search, and returns a function that stops it. */
@@ -87,7 +113,12 @@ export class Finder {
   #toResult(chat: Conversation, entry: MessageEntry): Result | undefined {
     const { id, key, sender, at, text, files } = entry
     // The text as it was written still has the handles that the user may have searched for.
-    for (const candidate of [this.session.withNames(entry).text, text, ...files.map(({ name }) => name)]) {
+    for (const candidate of [
+      unstyled(this.session.withNames(entry).text),
+      unstyled(text),
+      text,
+      ...files.flatMap(namesOf),
+    ]) {
       const [match] = matchesIn(candidate, this.query)
       if (match) return { chat, id, key, sender, at, excerpt: plain(around(candidate, match)) }
     }

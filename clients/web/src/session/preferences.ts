@@ -12,6 +12,8 @@ type Name =
   | 'backupSuggested'
   | 'backupOffered'
   | 'backupDue'
+  | 'shownCode'
+  | 'shownFileCode'
   | 'recentEmoji'
   | 'skinTone'
   | 'notifications'

@@ -11,7 +11,7 @@ import { ShellContext } from '../session/shell.js'
 import { DeleteAccount } from '../settings/DeleteAccount.js'
 import { confirmErasing, confirmSignOut } from '../settings/signout.js'
 import { noteDevices } from '../text/devicenames.js'
-import { codeOf, describe } from '../text/errors.js'
+import { codeOf, describeForHost } from '../text/errors.js'
 import { sentences, t } from '../text/translate.js'
 import { Problem } from '../ui/Form.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
@@ -128,7 +128,7 @@ export function Failure({ error, account, perform, onRestart, onSignOut, onErase
   ]
   const content = (
     <>
-      <p class="muted">{explanations(error)[code]?.[1] ?? describe(error)}</p>
+      <p class="muted">{explanations(error)[code]?.[1] ?? describeForHost(error)}</p>
       {onClose && (
         <div class="dialog-actions">
           <button onClick={backUp}>{t('Back up')}</button>

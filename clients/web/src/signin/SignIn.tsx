@@ -32,7 +32,8 @@ function SignUp({ oauth, url, isFirst }: { oauth: OAuth; url: string; isFirst: b
         {t(
           'On the next pages, which {host} may show in English, you choose a user name and a password, enter your email address, and tap “Authorize” to return here.',
           { host: new URL(url).host },
-        )}
+        )}{' '}
+        {t('If they report too many attempts, turn Wi-Fi off and use mobile data.')}
       </small>
     </>
   )

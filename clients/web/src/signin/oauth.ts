@@ -10,7 +10,7 @@ import {
 import { currentLink, forgetLink, keepLink, keepsInvitation, restoreLink } from '../platform/keptlink.js'
 import type { Account } from '../session/account.js'
 import type { Pending } from '../session/confirm.js'
-import { describe, pdsTooOld } from '../text/errors.js'
+import { describeForHost, pdsTooOld } from '../text/errors.js'
 import { t } from '../text/translate.js'
 import { fetchObject, type Config, type Source } from './config.js'
 import { clearOAuthDatabase } from './oauthdatabase.js'
@@ -142,7 +142,7 @@ function explain(error: unknown, params: URLSearchParams): string {
     return t('That took too long. Sign in again. If you have just created an account, use its handle.')
   if (params.get('error') === 'invalid_scope') return pdsTooOld()
   if (params.get('error') === 'access_denied') return t('The sign-in was canceled.')
-  return t('The sign-in has failed. {reason}', { reason: describe(error) })
+  return t('The sign-in has failed. {reason}', { reason: describeForHost(error) })
 }
 
 /** Signs in at the account's own server. A browser has one account at a time. */
@@ -229,6 +229,7 @@ export class OAuth {
   /** Goes to the page of a server that creates an account, and then signs in with it. */
   async signUp(server: string): Promise<void> {
     await this.authorize(server, { isSignUp: true }, { prompt: 'create' }).catch((cause: unknown) => {
+      if (cause instanceof Error && cause.cause instanceof OAuthResponseError) throw cause // It is explained already.
       throw new Error(
         t('{host} cannot create an account at the moment. Try again later.', { host: new URL(server).host }),
         { cause },
@@ -248,8 +249,18 @@ export class OAuth {
     const url = await client
       .authorize(name, { ...options, scope, state: JSON.stringify(errand) })
       .catch((cause: unknown) => {
-        const isTooOld = cause instanceof OAuthResponseError && cause.error === 'invalid_scope'
-        throw isTooOld ? new Error(pdsTooOld(), { cause }) : cause
+        if (!(cause instanceof OAuthResponseError)) throw cause
+        if (cause.status === 429)
+          throw new Error(
+            t('Too many people have signed in from this network. Turn Wi-Fi off, and try again with mobile data.'),
+            { cause },
+          )
+        throw new Error(
+          cause.error === 'invalid_scope'
+            ? pdsTooOld()
+            : t('The sign-in has failed. {reason}', { reason: describeForHost(cause) }),
+          { cause },
+        )
       })
     if (fragment) url.hash = fragment
     keepLink()

@@ -1,8 +1,8 @@
-import type { Catbird, Events } from '@catbird/client'
+import { CatbirdError, type Catbird, type Events } from '@catbird/client'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { useRefresh } from '../platform/refresh.js'
 import { addLayer } from '../platform/route.js'
-import { describe } from '../text/errors.js'
+import { codeOf, describe } from '../text/errors.js'
 
 /** Renders the component again after each of the events. */
 export function useEvents(me: Catbird, ...events: (keyof Events)[]): void {
@@ -48,24 +48,36 @@ export function useAction(onError?: (error: unknown) => void): Action {
   return { ...state, run }
 }
 
-/** Calls `load` at first, when an input changes and on `reload()`. The last value stays until the next one arrives. */
+/** The pause before a load is repeated. It doubles with each temporary failure. */
+const RETRY_MS = { min: 2000, max: 30_000 }
+
+/**
+ * Calls `load` at first, when an input changes, on `reload()` and after a temporary failure. The last value stays until
+ * the next one arrives.
+ */
 export function useLoaded<T>(load: (signal: AbortSignal) => Promise<T>, inputs: unknown[]) {
   const [state, setState] = useState<{ value?: T; error?: string }>({})
   const [attempt, setAttempt] = useState(0)
   useEffect(() => {
     const controller = new AbortController()
     const { signal } = controller
-    const start = async () => load(signal) // It may also throw at once.
-    start().then(
-      value => {
+    let timer: number | undefined
+    const start = async (pause: number) => {
+      try {
+        const value = await load(signal)
         if (!signal.aborted) setState({ value })
-      },
-      (error: unknown) => {
-        if (!signal.aborted) setState(({ value }) => ({ value, error: describe(error) }))
-      },
-    )
+      } catch (error) {
+        // A client is closed when its screens are about to go.
+        if (signal.aborted || codeOf(error) === 'Closed') return
+        setState(({ value }) => ({ value, error: describe(error) }))
+        if (error instanceof CatbirdError && error.temporary)
+          timer = window.setTimeout(() => void start(Math.min(2 * pause, RETRY_MS.max)), pause)
+      }
+    }
+    void start(RETRY_MS.min)
     return () => {
       controller.abort()
+      clearTimeout(timer)
     }
   }, [attempt, ...inputs])
   return {
