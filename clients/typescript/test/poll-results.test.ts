@@ -63,6 +63,10 @@ test('a vote that is changed offline does not change the result, and the voter i
     assert.deepEqual((await shown(chat, poll))?.totals, [1, 0])
     assert.deepEqual((await chat.entry(poll))?.poll?.closed?.late, [bob.did])
   }
+  assert.deepEqual(
+    (await back.entry(poll))?.poll?.options.map(({ voters }) => voters),
+    [[bob.did], []],
+  )
 })
 
 test('an author who closes right after reconnecting counts the votes that were cast meanwhile', async t => {

@@ -68,6 +68,11 @@ test('a newcomer gets pins, polls with totals and messages with files, and nothi
   const shown = ['code 3333 (edited)', 'the wall', 'Day?\n1️⃣ Fri\n2️⃣ Sat 1️⃣1 2️⃣1', 'before the setting']
   const timeline = await showsMessages(carolChat, ...shown)
   assert.deepEqual(new Set(messagesIn(timeline).map(entry => entry.sharedBy)), new Set([alice.did]))
+  await when(timeline, () => messagesIn(timeline).some(entry => entry.leftOut))
+  assert.deepEqual(
+    messagesIn(timeline).map(entry => entry.leftOut),
+    [undefined, 'before', undefined, undefined],
+  )
   assert.equal(timeline.entries.at(-1)?.kind, 'joined')
   assert.deepEqual([carolChat.info.unread, carolChat.info.gaps], [0, []])
   for (const pin of carolChat.info.pins ?? []) assert.ok(await carolChat.entry(pin))
@@ -529,4 +534,35 @@ test('a share has the pins and open polls of a long history, and no more than it
   await when(timeline, () => messagesIn(timeline).length >= MAX_ENTRIES - 1)
   const texts = messagesIn(timeline).map(({ text }) => text.split('\n')[0])
   assert.deepEqual(texts, ['pinned', 'Day?', ...Array.from({ length: 997 }, (_, i) => String(i + 3))])
+})
+
+test('a laptop gets the phone’s order after a restore and copies, with the deleted messages and who deleted them', async t => {
+  const { bob, aliceChat, bobChat, id } = await club(t)
+  const archiveOf = async (client: Catbird, code: string) =>
+    new Uint8Array(await new Response(exportHistory(client, code)).arrayBuffer())
+  await bobChat.delete(await bobChat.post('regret'))
+  const rude = await bobChat.post('rude')
+  await has(aliceChat, 'rude')
+  await aliceChat.delete(rude)
+  for (const text of ['one', 'two']) await aliceChat.post(text)
+  await has(bobChat, 'two')
+  const code = newRecoveryCode()
+  const backup = await archiveOf(bob, code)
+  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+  const phoneChat = await joined(phone, id)
+  await importHistory(phone, backup, code)
+  await aliceChat.post('three')
+  await eventually(async () => assert.equal((await aliceChat.offerAgain()).ids.length, 2))
+  await aliceChat.sendAgain(await aliceChat.offerAgain())
+  await aliceChat.post('four')
+  await has(phoneChat, 'four')
+  const laptop = await open(t, { did: bob.did, deviceId: 'laptop' })
+  await importHistory(laptop, await archiveOf(phone, code), code)
+  for (const chat of [bobChat, phoneChat, laptop.conversation(id)]) {
+    await has(chat, 'four')
+    assert.deepEqual(
+      messagesIn(await chat.timeline()).map(entry => entry.text || [entry.sender, entry.deletedByAdmin]),
+      [[bob.did, undefined], [bob.did, true], 'one', 'two', 'three', 'four'],
+    )
+  }
 })

@@ -246,7 +246,7 @@ test('a phone', async t => {
     await screenshots(alice, 'remove-spammer')
     await button(alice, 'Remove, and delete all their messages for everybody').tap()
     for (const page of [alice, bob]) {
-      await message(page, '5 messages were deleted.').waitFor()
+      await message(page, 'An admin deleted 5 messages.').waitFor()
       assert.equal(await log(page).getByRole('article').filter({ hasText: 'carol' }).count(), 1)
     }
   })

@@ -49,7 +49,7 @@ test('names and removals', async t => {
     await button(alice, 'About Carol Okafor').click()
     await button(dialog(alice, 'Former member'), 'Delete their messages').click()
     await button(dialog(alice, 'Delete the messages of Carol Okafor (@carol)?'), 'Delete').click()
-    await message(bob, '2 messages were deleted.').waitFor()
+    await message(bob, 'An admin deleted 2 messages.').waitFor()
   })
 
   await t.test('a member cannot undo a removal, with a link or by the handle', async () => {

@@ -229,8 +229,7 @@ test('at 200% in German, every line and bar fits a small phone, and shows its an
   for (const [i, specimen] of all.entries()) {
     const found = await faultsOf(alice, specimen)
     if (found.length > 0) faults.push(`${String(i)} ${specimen.kind}: ${specimen.text}: ${found.join(' | ')}`)
-    if (found.length > 0 || /Ist es dein|Gehört|Geteilt von/.test(specimen.text))
-      await alice.screenshot({ path: `build/shots/specimen-${String(i)}.png` })
+    if (found.length > 0) await alice.screenshot({ path: `build/shots/specimen-${String(i)}.png` })
   }
   t.diagnostic(`${String(all.length)} texts`)
   assert.deepEqual(faults, [])

@@ -4,7 +4,7 @@ import { newPoll } from '@catbird/client'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Page } from 'playwright-core'
-import { press } from './actions.js'
+import { press, row } from './actions.js'
 import { box, button, choose, createGroup, dialog, drawPicture, log, message, say, show } from './chat-support.js'
 import { Demo, screenshots } from './support.js'
 import { becomes } from './worker-support.js'
@@ -79,15 +79,19 @@ test('a newcomer and a new device get the pins, the polls and the photos', async
 
   const phone = await demo.open('bob', { device: 'phone', size: 'phone' })
   await show(phone, id)
-  const gap = log(phone).getByText('Some messages from before you signed in here')
+  const gap = log(phone).getByText('Some messages from before you signed in here are not')
   await gap.waitFor()
+  await press(phone, 'Details')
+  await phone.getByText(/^This device lacks earlier messages or pins.* of yours or of alice/).waitFor()
+  await screenshots(phone, 'share-lacks')
+  await phone.keyboard.press('Escape')
   const bar = alice.getByRole('region', { name: 'Earlier messages' })
   await bar.getByText('may be missing for bob').waitFor()
   await screenshots(alice, 'share-bar')
   await button(bar, 'Share earlier messages').click()
   await bar.waitFor({ state: 'detached' })
   await seesHistory(phone)
-  await log(phone).getByText('A member has shared earlier messages with this device.').waitFor()
+  await log(phone).getByText('Some messages from before you signed in here may be missing.').waitFor()
   assert.equal(await gap.count(), 0)
   await screenshots(phone, 'share-phone')
   await pins(phone).getByText('The door code is 1234').waitFor()
@@ -128,4 +132,46 @@ test('a poll says who can bring its votes, and an admin closes it once its autho
   await button(dialog(alice, 'Close this poll?'), 'Close poll').click()
   for (const page of [carol, phone]) await log(page).getByText('This poll is closed.').waitFor()
   await becomes(totals(phone), ['0', '1'])
+})
+
+test('a founder who leaves is warned, a share marks her messages, and a poll names only those who can see it', async t => {
+  const demo = await Demo.start()
+  t.after(() => demo.close())
+  const [alice, bob, carol] = await Promise.all([demo.open('alice'), demo.open('bob'), demo.open('carol')])
+  const id = await createGroup(alice, 'Climbing', ['bob'])
+  await show(bob, id)
+  await press(bob, 'Accept')
+  const draft = newPoll({ question: 'Which day?', options: ['Friday', 'Saturday'] })
+  await bob.evaluate(({ id, draft }) => me.conversation(id).post(draft), { id, draft })
+  await alice.evaluate(id => me.conversation(id).setProfile({ history: true }), id)
+  await say(alice, 'The rules')
+  await message(bob, 'The rules').waitFor()
+  await say(bob, 'Agreed')
+  await press(alice, 'Details')
+  await press(alice, 'Leave')
+  const leaving = dialog(alice, 'Leave this conversation?')
+  await leaving.getByText('People who join later will get none of your messages').waitFor()
+  await button(leaving, 'Leave').click()
+  await log(bob).getByText('alice left').waitFor()
+
+  await bob.route('**/*.createUpload', route => route.abort())
+  await bob.evaluate(id => me.conversation(id).add('did:example:carol'), id)
+  await bob.getByText('Earlier messages are still being shared').waitFor()
+  await row(bob, 'Not sent yet: Earlier messages').waitFor()
+  await screenshots(bob, 'share-leaving')
+  await show(carol, id)
+  await press(carol, 'Accept')
+  await row(carol, 'Earlier messages may still arrive').waitFor()
+  await carol.getByText('they arrive when the app of whoever added you is open').waitFor()
+  await screenshots(carol, 'share-awaited')
+  await bob.unrouteAll()
+  await message(carol, 'Agreed').waitFor()
+  await log(carol).getByText('Some messages here were not shared with you.').waitFor()
+  await screenshots(carol, 'share-left-out')
+  await bob.getByText('Earlier messages are still being shared').waitFor({ state: 'detached' })
+  await carol.getByText('they arrive when').waitFor({ state: 'detached' })
+
+  await bob.getByText(/^No answer yet: You$/).waitFor()
+  await log(bob).getByRole('checkbox', { name: 'Friday' }).click()
+  await bob.getByText('The others may not be able to see this poll.').waitFor()
 })

@@ -329,7 +329,7 @@ test('a transfer names the group that the other device has yet to continue', asy
   for (const page of [waiting, laptop]) await press(page, 'The codes match')
   await laptop
     .getByRole('dialog')
-    .getByText(/did not send all earlier messages of: .*Climbing/)
+    .getByText(/also lacks earlier messages of: .*Climbing/)
     .waitFor()
   await waiting
     .getByRole('dialog')

@@ -91,6 +91,10 @@ function toMessage(value: unknown): Archived {
     sharedBy: optional(fields.sharedBy, short),
     votesUpTo: optional(fields.votesUpTo, count),
     standIn: flag(fields.standIn),
+    deletes: optional(fields.deletes, of => ({
+      sender: short(fieldsOf(of).sender),
+      createdAt: time(fieldsOf(of).createdAt),
+    })),
   }
 }
 

@@ -53,15 +53,23 @@ export interface MessageRow {
   closings?: Reference[]
   /** When each account last withdrew a reaction that may have been a vote. The reaction itself is erased. */
   withdrawn?: Record<string, string>
+  /** This account's votes that it has withdrawn after the closing. They still count, but their content is erased. */
+  withdrawnLate?: Reference[]
   /** For a poll, a sharer's claim that its share, announced at the time `at`, had every vote up to `seq`. */
   allVotes?: { seq: number; at: string }
   /** Likewise, that the share had the latest edit. The message that announced the share expires. */
   shared?: { seq: number; at: string }
+  /** The sharer's claim that it has left out messages next to this one. */
+  leftOut?: LeftOut
   /** The order in which this account last took back each emoji, by markOf(). The reaction itself is erased. */
   undone?: [mark: number, order: number][]
   readBy?: string[]
   erased?: 'deleted' | 'expired'
+  /** Set if another account has deleted it. The deletion may be in a successor, or cover many messages. */
+  deletedByAdmin?: true
 }
+
+export type LeftOut = 'before' | 'after' | 'both'
 
 /** The references to a message that the device does not have yet. */
 export interface AwaitedRow {
@@ -84,12 +92,13 @@ const hasContent = ({ kind }: Reference) => kind === 'edit' || kind === 'reactio
 export const mayDelete = (deletion: Deleter, author: string) => deletion.sender === author || deletion.byAdmin === true
 
 /** Returns the same row if nothing changes, so a reference can be applied again after a crash. */
-export function fold(row: MessageRow, reference: Reference): Folded<MessageRow> {
+export function fold(row: MessageRow, reference: Reference, self?: string): Folded<MessageRow> {
   if (row.erased) return { row, erase: hasContent(reference) ? [reference.source] : [] }
   const unchanged = { row, erase: [] }
   switch (reference.kind) {
     case 'deletion':
-      return mayDelete(reference, row.sender) ? erase(row, 'deleted') : unchanged
+      if (!mayDelete(reference, row.sender)) return unchanged
+      return erase(reference.sender === row.sender ? row : { ...row, deletedByAdmin: true }, 'deleted')
     case 'edit':
       if (reference.discarded) return unchanged
       if (reference.sender === row.sender) return addEdit(row, reference.source)
@@ -104,10 +113,13 @@ export function fold(row: MessageRow, reference: Reference): Folded<MessageRow> 
     }
     case 'withdrawal': {
       const { id, sender, source } = reference
-      const isOther = row.reactions?.some(
-        other => other.id === id && (other.sender !== sender || !isChoice(other.emoji)),
-      )
-      if (isOther || source.at <= (row.withdrawn?.[sender] ?? '')) return unchanged
+      const vote = row.reactions?.find(other => other.id === id)
+      if (vote && (vote.sender !== sender || !isChoice(vote.emoji))) return unchanged
+      const closedAt = closingIn(row)?.at ?? source.at
+      const counts = vote && sender === self && vote.source.at <= closedAt && closedAt < source.at
+      if (counts && !row.withdrawnLate?.some(one => one.id === id))
+        row = { ...row, withdrawnLate: [...(row.withdrawnLate ?? []), vote] }
+      if (source.at <= (row.withdrawn?.[sender] ?? '')) return { row, erase: [] }
       return { row: { ...row, withdrawn: { ...row.withdrawn, [sender]: source.at } }, erase: [] }
     }
     case 'receipt': {
@@ -149,7 +161,7 @@ function addEdit(row: MessageRow, source: Source): Folded<MessageRow> {
 /** Permanently erases all versions of a message and its reactions. */
 export function erase(row: MessageRow, why: 'deleted' | 'expired'): Folded<MessageRow> {
   const { edits = [], copies: repetitions = [], reactions = [], closings = [] } = row
-  const { withdrawn: _withdrawn, undone: _undone, closings: _closings, ...rest } = row
+  const { withdrawn: _withdrawn, withdrawnLate: _late, undone: _undone, closings: _closings, ...rest } = row
   return {
     row: { ...rest, erased: why, reactions: undefined, readBy: undefined, copies: undefined, replyTo: undefined },
     erase: row.erased

@@ -8,6 +8,7 @@ import { subjectsOf } from '../state/failed.js'
 import type { OutboxRequests } from '../state/outbox.js'
 import { countPending } from '../state/unsent.js'
 import { headKey, HEADS } from '../store/heads.js'
+import { awaitsShare } from './awaited.js'
 import { BATCH, Scrollback } from './scrollback.js'
 import { isOwnErased } from './indexer.js'
 import { openMentionsIn } from './mentions.js'
@@ -237,6 +238,7 @@ export class Follower {
     scrollback.state.summarize({
       lastMessage,
       unsent: unsent > 0 ? unsent : undefined,
+      awaitsShare: (await awaitsShare(scrollback)) || undefined,
       unreadMentions: mentions.length > 0 ? mentions : undefined,
       ...(await this.offerOf(scrollback)),
       unread: scrollback.chain().reduce((sum, owner) => sum + countUnread(owner.rows.progress.reading), 0),

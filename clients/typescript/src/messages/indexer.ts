@@ -85,6 +85,7 @@ export function factOf(item: Item, convoId: string, mayBePlain = item.plain === 
     typed,
     proof,
     standIn,
+    deletes: item.deletes,
     seq,
     createdAt,
     sender,
@@ -151,6 +152,7 @@ export async function add(
     const isReaction = kind === 'reaction' || undefined
     const row: ReferenceRow = { kind: 'reference', id, sender, source, target, isReaction, expiresAt }
     if (isNew) scrollback.rows.append(HIDDEN, row)
+    if (isNew && kind === 'deletion') await addDeleted(scrollback, fact, source)
     if (isNew && fact.reactedTo !== undefined) await refer(scrollback, fact.reactedTo, withdrawalOf(fact, source), fact)
     const reference = referenceOf(fact, source)
     if (reference) for (const named of fact.read ?? [target ?? '']) await refer(scrollback, named, reference, fact)
@@ -164,8 +166,23 @@ export async function add(
  * Reports whether a message proves that a row has taken its id. The id of a first version names its author, but the edit
  * that stands in for one can claim any id.
  */
-export const isDisplacedBy = (row: Row, { sender, typed, standIn, data }: Partial<Item>) =>
-  row.kind === 'message' && row.sender !== sender && typed && !standIn && data?.length !== 0
+export const isDisplacedBy = (
+  row: Row | Pick<MessageRow, 'kind' | 'sender'>,
+  { sender, typed, standIn, data }: Partial<Item>,
+) => row.kind === 'message' && row.sender !== sender && typed && !standIn && data?.length !== 0
+
+/** Adds the row of a deleted message, of which an archive has only the deletion. */
+async function addDeleted(scrollback: Scrollback, { deletes, target: id, sender: by }: Fact, { position }: Source) {
+  if (!deletes || id === undefined || (await locate(scrollback, id))) return
+  const [awaited, { sender, createdAt: at }] = [await scrollback.rows.find(id), deletes]
+  const source = { seq: 0, at, position, offset: -1 } // No content is stored there.
+  const row: MessageRow = { kind: 'message', id, sender, source, erased: 'deleted' }
+  scrollback.rows.append(
+    await listFor(scrollback.rows, Date.parse(at)),
+    by === sender ? row : { ...row, deletedByAdmin: true },
+  )
+  await applyAwaited(scrollback, id, awaited)
+}
 
 /** Hides a row, and returns what else has its id. */
 function displace(scrollback: Scrollback, found: Found, id: string): Promise<Found | undefined> {
@@ -374,7 +391,7 @@ export async function applyAwaited(scrollback: Scrollback, id: string, own?: Fou
 async function apply(scrollback: Scrollback, found: Found, reference: Reference): Promise<void> {
   const { row } = found
   if (row.kind === 'message') {
-    const folded = fold(row, reference)
+    const folded = fold(row, reference, scrollback.did)
     if (reference.kind === 'edit') await followEdit(scrollback, found, folded.row)
     store(scrollback, found, folded, row.erased ?? 'deleted')
   } else if (row.kind === 'reference' && row.isReaction && reference.kind === 'deletion' && !row.erased) {

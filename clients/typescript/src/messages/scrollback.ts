@@ -227,7 +227,7 @@ export class Scrollback {
       snapshot.audience !== before.audience ||
       snapshot.away !== before.away ||
       info.members.length !== before.info.members.length ||
-      (['messageCount', 'unreachable', 'status'] as const).some(name => info[name] !== before.info[name])
+      (['messageCount', 'unreachable', 'status', 'history'] as const).some(name => info[name] !== before.info[name])
     this.changed ||= isNews
     this.#hasUncountedImports ||= snapshot.imported !== before.imported
     return isNews || this.counted !== undefined || this.#hasUncountedImports

@@ -14,7 +14,16 @@ export interface Covered {
 
 export type Summary = Pick<
   ConversationInfo,
-  'lastMessage' | 'unread' | 'unreadMentions' | 'activeAt' | 'toSendAgain' | 'mayLack' | 'gaps' | 'loading' | 'unsent'
+  | 'lastMessage'
+  | 'unread'
+  | 'unreadMentions'
+  | 'activeAt'
+  | 'toSendAgain'
+  | 'mayLack'
+  | 'gaps'
+  | 'loading'
+  | 'unsent'
+  | 'awaitsShare'
 >
 
 export interface ArchivedConversation extends Pick<ConversationInfo, 'id' | 'name' | 'description' | 'members'> {

@@ -307,6 +307,10 @@ export interface ConversationInfo extends Profile {
   history?: true
   /** The members who may lack messages that you can share as an admin or as their inviter. See shareHistory(). */
   toShareWith?: string[]
+  /** Set until this device has sent the share for those whom it has added. It continues after the next open(). */
+  sharing?: true
+  /** Set for 14 days if this device has joined after messages that may be shared, until it has imported any. */
+  awaitsShare?: true
   /** The seconds after which new messages disappear. A change of this device counts as soon as it is queued. */
   timer?: number
   /** The account that has set that timer. */

@@ -26,7 +26,10 @@ const SOURCES = [
   'unlisted',
   'timers',
   'recipients',
+  'owedShare',
 ] as const
+
+const hasUnsentShare = ({ outbox }: Snapshot) => outbox.some(change => change.kind === 'send' && change.typed?.share)
 
 /** Most updates are messages, which change nothing that deriveInfo reads. */
 export const affectsInfo = (before: Snapshot, next: Snapshot, listed: string[]) =>
@@ -37,6 +40,7 @@ export const affectsInfo = (before: Snapshot, next: Snapshot, listed: string[]) 
   hasSuccessor(next) !== hasSuccessor(before) ||
   queuedSetting(next) !== queuedSetting(before) ||
   isRemoving(next) !== isRemoving(before) ||
+  hasUnsentShare(next) !== hasUnsentShare(before) ||
   SOURCES.some(name => next[name] !== before[name])
 
 /** Returns the fields of `info` that follow from the snapshot and the server's list. Equal values keep their identity. */
@@ -59,6 +63,7 @@ export function deriveInfo(
     next.recipients?.flatMap(({ did, by, step }) => (step === 'offered' && (isAdmin || by === self) ? did : [])) ?? []
   const history = historySetting(next, self)
   const toShareWith = history ? both(offered, members) : []
+  const isOwed = both(next.owedShare ?? [], minus(members, unreachable)).length > 0
   const timer = nextSetting(next)?.seconds ?? 0
   const pair = directWith !== undefined && {
     direct: minus(members, [self, directWith]).length + strangersIn(next.group, directWith, self).length === 0,
@@ -72,6 +77,7 @@ export function deriveInfo(
     unconfirmed,
     unreachable: unreachable.length > 0 ? unreachable : undefined,
     toShareWith: toShareWith.length > 0 ? toShareWith : undefined,
+    sharing: (history && (isOwed || hasUnsentShare(next))) || undefined,
     history,
     profileMissing: lacksProfile(next, self) || undefined,
     timer: timer > 0 ? timer : undefined,

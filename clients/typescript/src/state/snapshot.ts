@@ -124,6 +124,8 @@ export interface Item extends StoredMessage {
   votesUpTo?: number
   /** Set if `data` is an edit, which takes the place of a first version that a share or a copy has left out. */
   standIn?: true
+  /** For a deletion from an archive, which lacks the message itself, who had sent that message and when. */
+  deletes?: { sender: string; createdAt: string }
 }
 
 /**

@@ -35,6 +35,7 @@ const archived = ({
   sharedBy,
   votesUpTo,
   standIn,
+  deletes,
 }: Archived): Archived => ({
   ...{ seq, createdAt, sender, deviceId, data },
   ...(id !== undefined && { id }),
@@ -48,14 +49,24 @@ const archived = ({
   ...(sharedBy !== undefined && { sharedBy }),
   ...(votesUpTo !== undefined && { votesUpTo }),
   ...(standIn && { standIn }),
+  ...(deletes && { deletes }),
 })
 
-/** Gives an edit or a reaction the lifetime of its message, which may be gone by the time of the import. */
-async function withLifetime(scrollback: Scrollback, item: Item): Promise<Item> {
+/**
+ * Adds what an import needs of the message that an item refers to, which may be gone by then: its lifetime, or for a
+ * deletion its place.
+ */
+async function withTarget(scrollback: Scrollback, item: Item): Promise<Item> {
   if (!item.typed) return item
-  const { expiresAt, target } = meaningOf(item)
-  const row = target === undefined || expiresAt !== undefined ? undefined : (await locate(scrollback, target))?.row
-  if (row?.kind !== 'message' || row.expiresAt === undefined) return item
+  const { kind, expiresAt, target } = meaningOf(item)
+  const { owner, row } =
+    (target === undefined || expiresAt !== undefined ? undefined : await locate(scrollback, target)) ?? {}
+  if (row?.kind !== 'message') return item
+  if (row.expiresAt === undefined) {
+    const isDeleted = kind === 'deletion' && owner === scrollback && row.id === target && row.erased === 'deleted'
+    const isItsDeletion = isDeleted && (item.sender !== row.sender) === (row.deletedByAdmin === true)
+    return isItsDeletion ? { ...item, deletes: { sender: row.sender, createdAt: row.source.at } } : item
+  }
   return { ...item, keptFor: Math.max(1, Math.ceil((row.expiresAt - sentAt(item)) / 1000)) }
 }
 
@@ -87,7 +98,7 @@ export async function exportPage(
       bytes += item.data.length
       // A message that announces a share is left out, and does not count as missing from the archive.
       if (item.erased || pointerIn(item)) continue
-      const message = archived(await withLifetime(scrollback, item))
+      const message = archived(await withTarget(scrollback, item))
       if (disappearing || meaningOf(message, 0).expiresAt === undefined) messages.push(message)
       else [fromSeq, toSeq] = [Math.min(fromSeq || Infinity, item.seq), Math.max(toSeq, item.seq)]
     }
@@ -133,7 +144,13 @@ export function checkArchived(messages: Archived[]): void {
 export async function importPage(scrollback: Scrollback, messages: Archived[], now: number): Promise<void> {
   const { rows, contents } = scrollback
   const typed = messages.map(message => withType(archived(message), scrollback.id))
-  const byId = new Map(typed.map(message => [idOf(message, scrollback.id), message]))
+  const byId = new Map<string, (typeof typed)[number]>()
+  for (const message of typed) {
+    // The first version has the message's place. A later one with its id is a copy, unless it shows the first to be false.
+    const id = idOf(message, scrollback.id)
+    const first = byId.get(id)
+    if (!first || isDisplacedBy({ kind: 'message', sender: first.sender }, message)) byId.set(id, message)
+  }
   await rows.prefetch([...byId.keys()])
   const pages: { items: Item[]; bytes: number }[] = []
   for (const [messageId, message] of byId) {

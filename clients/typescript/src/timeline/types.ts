@@ -1,3 +1,4 @@
+import type { LeftOut } from '../content/fold.js'
 import type { Request, States } from '../content/kinds.js'
 import type { MentionsByTerm } from '../content/match.js'
 import type { Meaning } from '../content/meaning.js'
@@ -47,6 +48,8 @@ export interface MessageEntry extends MessageContent, States {
   firstSentAt?: string
   /** For a message from before this device joined, the member who shared it. `at` is then stated by the author. */
   sharedBy?: string
+  /** Where the sharer says that it has left out messages next to this one, such as those of former members. */
+  leftOut?: LeftOut
   /** For a pending message with files to upload, the bytes that have arrived. */
   progress?: { done: number; total: number }
   /**
@@ -57,6 +60,8 @@ export interface MessageEntry extends MessageContent, States {
   edited: boolean
   /** A deleted message keeps an empty entry. An expired one has none. */
   deleted: boolean
+  /** Set if an admin has deleted it, and not its author. */
+  deletedByAdmin?: true
   /** Whether the content is malformed or of a type that this client cannot show. */
   unsupported: boolean
   expiresAt?: string
@@ -104,7 +109,7 @@ export interface TimelineOptions {
 }
 
 /** A message in an archive. */
-export interface Archived extends Pick<Item, 'proof' | 'sharedBy' | 'votesUpTo' | 'standIn'> {
+export interface Archived extends Pick<Item, 'proof' | 'sharedBy' | 'votesUpTo' | 'standIn' | 'deletes'> {
   seq: number
   createdAt: string
   sender: string

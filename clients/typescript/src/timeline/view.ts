@@ -188,12 +188,13 @@ export class View {
       ...(pendingChange && { pendingChange }),
       ...sent,
       ...(first?.firstSent !== undefined && { firstSentAt: new Date(sentAt(first)).toISOString() }),
-      ...(first?.sharedBy !== undefined && { sharedBy: first.sharedBy }),
+      ...(first?.sharedBy !== undefined && { sharedBy: first.sharedBy, ...(row.leftOut && { leftOut: row.leftOut }) }),
       ...pickContent(content),
       ...(progress && { progress }),
       ...(row.replyTo !== undefined && { replyTo: await this.#quote(row.replyTo) }),
       edited: !row.erased && (row.edits?.length ?? 0) > 0,
       deleted: row.erased !== undefined,
+      ...(row.deletedByAdmin && { deletedByAdmin: true }),
       unsupported: kind === 'unknown' || (kind === 'edit' && text === '' && files.length === 0),
       ...(row.expiresAt !== undefined && { expiresAt: new Date(row.expiresAt).toISOString() }),
       reactions: groupReactions(row.reactions ?? []),
@@ -214,7 +215,8 @@ export class View {
     if (!found) return undefined
     const source = closingIn(row)
     const closing = source && { ...contentIn(await this.#itemAt(message, source)), ...source }
-    const thread: Thread = { reactions: row.reactions, withdrawn: row.withdrawn, closing, members: [...this.#members] }
+    const reactions = [...(row.reactions ?? []), ...(row.withdrawnLate ?? [])]
+    const thread: Thread = { reactions, withdrawn: row.withdrawn, closing, members: [...this.#members] }
     return { ...found, thread, state: found.kind.fold(found.state, thread) }
   }
 
@@ -282,6 +284,7 @@ export class View {
       row.sender === owner.did && lackingAny(owner.state.current, versionsOf(row)),
       row.id.slice(0, 16),
       row.allVotes,
+      row.leftOut,
       this.#progressOf(message),
     ])
   }
@@ -319,7 +322,7 @@ export class View {
       const isTarget = fact.target === row.id
       if (isTarget && (fact.kind === 'edit' || fact.kind === 'deletion')) pendingChange = fact.kind
       else if (isTarget || row.reactions?.some(({ id }) => id === fact.target)) pendingChange ??= 'reaction'
-      if (fact.reactedTo === row.id) row = undo(fold(row, withdrawalOf(fact, reference.source)).row, fact)
+      if (fact.reactedTo === row.id) row = undo(fold(row, withdrawalOf(fact, reference.source), fact.sender).row, fact)
       row = isTarget ? fold(row, reference).row : withdraw(row, fact.target, source)
     }
     return { ...message, row, pendingChange }

@@ -164,7 +164,7 @@ function describeMissing(ids: string[], session: Session): string[] {
   return [
     lacking.length > 0 &&
       t(
-        'The other device did not send all earlier messages of: {names}. If it asks you to check the members there, do that, and get the history again.',
+        'The other device also lacks earlier messages of: {names}. Only if it asks you to check the members there, do that, and get the history again.',
         { names: namesOf(lacking, session) },
       ),
     waiting.length > 0 &&

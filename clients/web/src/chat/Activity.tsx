@@ -44,12 +44,13 @@ function useTypists(chat: Conversation): string[] {
 /** The line below the timeline, which says who is typing. It also reads new messages to a screen reader. */
 export function Activity({ chat }: { chat: Conversation }) {
   const { shortNameOf } = useSession()
-  const { held, status, accepted, loading } = useInfo(chat)
+  const { held, status, accepted, loading, sharing, awaitsShare } = useInfo(chat)
   const typists = useTypists(chat)
   const offline = useOffline()
 
   let text = ''
   if (loading && !offline) text = t('Loading new messages…')
+  else if (sharing) text = t('Earlier messages are still being shared. Keep the app open.')
   else if (typists.length > MAX_NAMES) text = t('Several people are typing…')
   else if (typists.length > 0)
     text = t('{names} {count, plural, one {is} other {are}} typing…', {
@@ -59,6 +60,8 @@ export function Activity({ chat }: { chat: Conversation }) {
   else if (held > 0 && status !== 'removed')
     text = t('Checking who sent {count, plural, one {# message} other {# messages}}…', { count: held })
   else if (status === 'joining' && accepted) text = t('Joining the conversation…')
+  else if (awaitsShare && accepted)
+    text = t('If there are earlier messages to share, they arrive when the app of whoever added you is open.')
   return (
     <div class="activity">
       {offline && <small class="offline-hint">{t('Offline. Messages are sent when you are back.')}</small>}

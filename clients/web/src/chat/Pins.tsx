@@ -2,27 +2,20 @@ import { summarize, type Conversation } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { loadDetails } from '../details/load.js'
 import { Summary } from '../message/Summary.js'
-import { useEntries } from '../session/entries.js'
+import { useEntries, useMissingPins } from '../session/entries.js'
 import { showResult } from '../session/jump.js'
 import { mayPin } from '../session/rights.js'
 import { useSession } from '../session/session.js'
 import { t } from '../text/translate.js'
-import { useLoaded } from '../ui/hooks.js'
 import { Icon } from '../ui/index.js'
 import { usePart } from '../ui/Part.js'
-
-async function countMissing(chat: Conversation): Promise<number> {
-  if (!chat.info.accepted || !chat.info.pins || chat.info.loading) return 0
-  const found = await Promise.all((await chat.activePins()).map(id => chat.entry(id)))
-  return found.filter(entry => !entry).length
-}
 
 /** Shows the newest pinned message on this device, and the other pins on request. It reports missing pins. */
 export function Pins({ chat }: { chat: Conversation }) {
   const { me } = useSession()
   const entries = useEntries(chat, chat.info.pins)
   const pinned = entries?.toReversed() ?? []
-  const { value: missing = 0 } = useLoaded(() => countMissing(chat), [entries, chat.info.accepted, chat.info.loading])
+  const missing = useMissingPins(chat, entries)
   const { value: part } = usePart(loadDetails)
   const [showsAll, setShowsAll] = useState(false)
   if (pinned.length + missing === 0) return null

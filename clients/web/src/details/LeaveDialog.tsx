@@ -53,6 +53,7 @@ export function LeaveDialog({
             'You receive no more messages on any of your devices. Those that you have stay until you delete the conversation.',
           )}
         </p>
+        {info.history && <p>{t('People who join later will get none of your messages, not even pinned ones.')}</p>}
         {waiting > 0 && (
           <p>
             {t(

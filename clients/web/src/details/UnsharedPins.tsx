@@ -1,7 +1,7 @@
 // Says which pins new members do not get, and posts them as new messages.
 import { mayPost, summarize, type Conversation, type MessageEntry } from '@catbird/client'
 import { Summary } from '../message/Summary.js'
-import { useEntries } from '../session/entries.js'
+import { useEntries, useMissingPins } from '../session/entries.js'
 import { mayPin } from '../session/rights.js'
 import { useInfo, useSession } from '../session/session.js'
 import { countOthers, formatList } from '../text/format.js'
@@ -68,14 +68,30 @@ export const UnsharedPins = ({ chat }: { chat: Conversation }) => <>{listOf(chat
 
 /** Tells a user who is adding people to a group which earlier messages and pins the new members will get. */
 export function WhatTheyRead({ chat }: { chat: Conversation }) {
+  const { me, nameOf } = useSession()
+  const { gaps, pins, admins } = useInfo(chat)
   const unshared = useUnshared(chat)
   const count = unshared.length
-  if (count === 0) return <small>{t('They will be able to read earlier messages and pins.')}</small>
+  const missing = useMissingPins(chat, useEntries(chat, pins))
+  const others = admins.filter(did => did !== me.did).slice(0, MAX_NAMES)
+  const lacks = gaps.length > 0 || missing > 0
+  const text = sentences(
+    lacks && t('This device lacks earlier messages or pins, so they get only what it has.'),
+    lacks &&
+      (others.length > 0
+        ? t('The app offers to share more on a device of yours or of {names} that has more.', {
+            names: formatList(others.map(nameOf)),
+          })
+        : t('The app offers to share more on a device of yours that has more.')),
+    count > 0 && lacks && t('They do not get {count, number} of the pins that it has.', { count }),
+    count > 0 &&
+      !lacks &&
+      t('They will be able to read earlier messages, but not {count, number} of the pins.', { count }),
+  )
+  if (count === 0) return <small>{text || t('They will be able to read earlier messages and pins.')}</small>
   return (
     <details class="unshared-pins">
-      <summary>
-        {t('They will be able to read earlier messages, but not {count, number} of the pins.', { count })}
-      </summary>
+      <summary>{text}</summary>
       {listOf(chat, unshared)}
     </details>
   )

@@ -23,6 +23,7 @@ function statusOf(info: ConversationInfo, { nameOf }: Session): string {
     return info.invitedBy ? t('Invited by {name}', { name: nameOf(info.invitedBy) }) : t('You are invited')
   }
   if (info.loading) return t('Loading…')
+  if (info.awaitsShare) return t('Earlier messages may still arrive')
   if (info.gaps.length > 0) return t('Earlier messages are not on this device')
   return info.status === 'joining' ? t('Joining…') : t('No messages yet')
 }
@@ -51,6 +52,7 @@ const Status = ({ text }: { text: string }) => (
 function Preview({ info, draft }: { info: ConversationInfo; draft?: string }) {
   const session = useSession()
   const { lastMessage: last, unsent = 0 } = info
+  const isSharing = useLasting(info.sharing === true)
   if (useLasting(unsent > 0))
     return (
       <Line
@@ -59,6 +61,7 @@ function Preview({ info, draft }: { info: ConversationInfo; draft?: string }) {
         marked
       />
     )
+  if (isSharing) return <Line label={t('Not sent yet')} text={t('Earlier messages')} marked />
   if (draft)
     return (
       <Line

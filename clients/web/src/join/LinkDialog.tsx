@@ -67,7 +67,7 @@ export function LinkDialog({ chat, leftOut = [] }: { chat: Conversation; leftOut
           leftOut.length > 0 && t('Send them this link.'),
           t('Whoever opens it can ask to join, and you let them in.'),
           chat.info.history
-            ? t('They will be able to read earlier messages and pins.')
+            ? t('They get the earlier messages and pins that your device has.')
             : t('They see only what is written after that.'),
           isShared && t('The other admins can let them in too.'),
         )}

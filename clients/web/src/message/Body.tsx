@@ -47,9 +47,12 @@ function Content({ chat, entry, query, stubs = 1, onExpand }: Props) {
   if (stubs > 1)
     return (
       <p class="message-text absent">
-        {t('{count, plural, one {# message was} other {# messages were}} deleted.', { count: stubs })}
+        {entry.deletedByAdmin
+          ? t('An admin deleted {count, plural, one {# message} other {# messages}}.', { count: stubs })
+          : t('{count, plural, one {# message was} other {# messages were}} deleted.', { count: stubs })}
       </p>
     )
+  if (entry.deletedByAdmin) return <p class="message-text absent">{t('An admin deleted this message.')}</p>
   if (entry.deleted) return <p class="message-text absent">{t('This message was deleted.')}</p>
   if (entry.unsupported) return <p class="message-text absent">{t('This app cannot show this message.')}</p>
   if (entry.poll) return <Poll chat={chat} entry={entry} poll={entry.poll} query={query} />

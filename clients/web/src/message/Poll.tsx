@@ -42,6 +42,24 @@ function NoTotals({ chat, entry, isOpen }: Pick<Props, 'chat' | 'entry'> & { isO
   )
 }
 
+/** Names the members who have not voted, without those who cannot see the poll. */
+function Unanswered({ chat, entry, voted }: Pick<Props, 'chat' | 'entry'> & { voted: Set<string> }) {
+  const { me } = useSession()
+  const { members, unreachable = [], history } = useInfo(chat)
+  const load = () => Promise.all([chat.newcomers(entry.id), chat.invitees()])
+  const { value } = useLoaded(load, [entry.id, members.join(), history, voted.size])
+  if (!value) return null
+  const unable = new Set([...value.flat(), ...unreachable, ...(entry.missedBy ?? [])])
+  const silent = members.filter(did => !voted.has(did))
+  const able = silent.filter(did => did === me.did || !unable.has(did))
+  if (able.length > 0) return <small>{rich('No answer yet: {names}', { names: <NameList dids={able} /> })}</small>
+  return (
+    <small>
+      {silent.length > 0 ? t('The others may not be able to see this poll.') : t('Everybody has answered.')}
+    </small>
+  )
+}
+
 /** An open or a closed poll. It shows one set of totals, or none if the device may lack votes and has no result. */
 export function Poll({ chat, entry, poll, query }: Props) {
   const { me, shortNameOf } = useSession()
@@ -54,7 +72,6 @@ export function Poll({ chat, entry, poll, query }: Props) {
   )
   const count = hasAll === undefined ? undefined : totalsOf(poll, hasAll)
   const voted = new Set(poll.options.flatMap(({ voters }) => voters))
-  const silent = info.members.filter(did => !voted.has(did))
   const isOpen = !closed && canWrite(info) && entry.status !== 'failed'
   const mayClose = entry.own || (info.admins.includes(me.did) && !info.members.includes(entry.sender))
   const close = async () => {
@@ -105,13 +122,7 @@ export function Poll({ chat, entry, poll, query }: Props) {
           {t('{name} counted the votes. Some names may be missing.', { name: shortNameOf(closed?.by ?? entry.sender) })}
         </small>
       )}
-      {count && !closed && (
-        <small>
-          {silent.length > 0
-            ? rich('No answer yet: {names}', { names: <NameList dids={silent} /> })
-            : t('Everybody has answered.')}
-        </small>
-      )}
+      {count && !closed && <Unanswered chat={chat} entry={entry} voted={voted} />}
       {closed?.late.includes(me.did) && <small>{t('Your last change came too late, so it does not count.')}</small>}
       {isOpen && mayClose && me.online && <button onClick={() => void close().catch(toast)}>{t('Close poll')}</button>}
     </div>

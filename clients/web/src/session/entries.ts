@@ -21,3 +21,11 @@ export function useEntries(chat: Conversation, ids: string[] = []): MessageEntry
   )
   return value
 }
+
+/** Counts the pinned messages that are not on this device. `pinned` are the others. */
+export function useMissingPins(chat: Conversation, pinned?: MessageEntry[]): number {
+  const { accepted, pins, loading } = chat.info
+  const load = async () =>
+    accepted && pins && !loading ? Promise.all((await chat.activePins()).map(id => chat.entry(id))) : []
+  return useLoaded(load, [pinned, accepted, loading]).value?.filter(entry => !entry).length ?? 0
+}

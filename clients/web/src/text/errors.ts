@@ -103,8 +103,7 @@ export function describe(error: unknown): string {
   return text ?? t('That did not work. Try again later.')
 }
 
-const isWorded = (error: Error) =>
-  error.constructor === Error && /[\p{Sentence_Terminal}”]$/u.test(error.message)
+const isWorded = (error: Error) => error.constructor === Error && /[\p{Sentence_Terminal}”]$/u.test(error.message)
 
 /** Like `describe`, for a failed start or sign-in. The host may have to fix that, so it adds an unknown error's message. */
 export function describeForHost(error: unknown): string {

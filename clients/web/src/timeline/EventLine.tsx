@@ -15,7 +15,7 @@ const gaps = (hasShared: boolean): Record<Gap['reason'], string> => ({
   expired: t('Some messages expired before this device received them.'),
   keysLost: t('Some messages were sent while this device was out of the conversation.'),
   newDevice: hasShared
-    ? t('A member has shared earlier messages with this device. Some may be missing.')
+    ? t('Some messages from before you signed in here may be missing.')
     : t('Some messages from before you signed in here are not on this device.'),
   undecryptable: t('Some messages could not be decrypted.'),
   untrusted: t('Messages from a device that failed verification are hidden.'),
@@ -86,7 +86,9 @@ function Withheld({ did }: { did: string }) {
       )
 }
 
-/** An entry that is not a message. `shares` is the group's setting, and `hasShared` says that a share has arrived. */
+export const LeftOutLine = () => <p class="timeline-note">{t('Some messages here were not shared with you.')}</p>
+
+/** An entry that is not a message. `shares` is the group's setting, and `hasShared` says that some messages are from a share. */
 export function EventLine({
   entry,
   shares,

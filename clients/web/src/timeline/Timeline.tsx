@@ -15,7 +15,7 @@ import { t } from '../text/translate.js'
 import { Icon, toast } from '../ui/index.js'
 import { PartDialog, usePart } from '../ui/Part.js'
 import { linesOf, type Line } from './lines.js'
-import { EventLine } from './EventLine.js'
+import { EventLine, LeftOutLine } from './EventLine.js'
 import { Preview } from './Preview.js'
 import type { Viewport } from './viewport.js'
 
@@ -221,7 +221,11 @@ function Row({ entry, at, previous, unread, accepted, wording, shares, hasShared
         {startsDay && <h3 class="day">{formatDay(at)}</h3>}
         {unread && <h3 class="day unread-line">{t('New messages')}</h3>}
         {entry.kind === 'message' ? (
-          <Message {...rest} entry={entry} first={startsDay || unread || !continues(entry, previous.content)} />
+          <>
+            {entry.leftOut && entry.leftOut !== 'after' && <LeftOutLine />}
+            <Message {...rest} entry={entry} first={startsDay || unread || !continues(entry, previous.content)} />
+            {entry.leftOut && entry.leftOut !== 'before' && <LeftOutLine />}
+          </>
         ) : (
           <EventLine entry={entry} shares={shares} hasShared={hasShared} />
         )}

@@ -50,18 +50,19 @@ function withDevicesInPlace(entries: readonly TimelineEntry[]): TimelineEntry[] 
   return [...placed, ...moving]
 }
 
-/** Of the deleted messages of somebody who was then removed, only the last one stays. */
+/** Of the deleted messages of somebody who was then removed, only the last one stays, for each kind of deleter. */
 function foldStubs(lines: Line[]): Line[] {
-  const kept = new Map<string, Line | undefined>()
+  const removed = new Set<string>()
+  const kept = new Map<string, Line>()
   const stays = (line: Line) => {
     const { content } = line
     if (content.kind === 'people')
-      for (const entry of content.entries)
-        if (entry.kind === 'left' && entry.by !== entry.did) kept.set(entry.did, undefined)
-    if (content.kind !== 'message' || !content.deleted || !kept.has(content.sender)) return true
-    const last = kept.get(content.sender) ?? line
+      for (const entry of content.entries) if (entry.kind === 'left' && entry.by !== entry.did) removed.add(entry.did)
+    if (content.kind !== 'message' || !content.deleted || !removed.has(content.sender)) return true
+    const key = [content.sender, content.deletedByAdmin].join()
+    const last = kept.get(key) ?? line
     last.stubs = (last.stubs ?? 0) + 1
-    kept.set(content.sender, last)
+    kept.set(key, last)
     return last === line
   }
   return lines.toReversed().filter(stays).reverse()

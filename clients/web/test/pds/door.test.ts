@@ -9,7 +9,7 @@ import { serveApp } from '../../../typescript/test/pds/app.js'
 import { approveOAuth, Network } from '../../../typescript/test/pds/network.js'
 import { launch } from '../../../typescript/test/support/browser.js'
 import { heading, list, press, problem, signUp, submit } from '../actions.js'
-import { box, button, dialog } from '../chat-support.js'
+import { box, button, dialog, drawPicture } from '../chat-support.js'
 import { screenshots, watchedContext } from '../support.js'
 
 const PASSWORD = 'a long password of my own'
@@ -105,6 +105,27 @@ test('a user name alone starts a chat with somebody whom the app knows', async (
   await submit(page, 'Handle', 'alice')
   await heading(page, 'Alice Moreno')
   await page.close()
+})
+
+test('a picture appears although its PDS redirects to it', async () => {
+  const { agent } = await network.createAccount('painter')
+  const page = await visit(home)
+  await setPublicProfile(agent, { picture: { type: 'image/png', data: await drawPicture(page) } })
+  await page.context().close()
+  await helga.context().route(
+    ({ pathname, searchParams }) => pathname.endsWith('getBlob') && !searchParams.has('bucket'),
+    route => {
+      const headers = { location: `${route.request().url()}&bucket`, 'access-control-allow-origin': '*' }
+      return route.fulfill({ status: 307, headers })
+    },
+  )
+  await network.ctl('allow', agent.did!)
+  const painter = await openWithAgent(agent, { ...network.options, store: memoryStore() })
+  await choir.add(painter.did)
+  await painter.close()
+  await press(helga, 'Details')
+  await helga.locator('.members li', { hasText: 'painter' }).locator('img').waitFor()
+  await helga.keyboard.press('Escape')
 })
 
 test('a link that admits nobody new says so to its creator and its visitor', async () => {

@@ -7,7 +7,9 @@ export const DELETED = 'This message was deleted.'
 
 /** Returns for how many deleted messages a text stands. Those of a removed member share one line. */
 export const deletionsIn = (text: string) =>
-  text === DELETED ? 1 : Number(/^(\d+) messages were deleted\.$/.exec(text)?.[1] ?? 0)
+  [DELETED, 'An admin deleted this message.'].includes(text)
+    ? 1
+    : Number(/^(?:\d+ messages were deleted|An admin deleted \d+ messages)\.$/.test(text) && /\d+/.exec(text)?.[0])
 
 const [GONE, ELSEWHERE] = ['This message is gone.', 'This message is not on this device.']
 

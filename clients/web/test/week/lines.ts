@@ -88,6 +88,8 @@ export const REMARKS: Record<string, ((chat: Chat, viewer: Viewer) => boolean) |
   'Looking for messages…': (chat, { truth, device, since }) => truth.isInvited(chat, device.person, since),
   [EARLIER_MESSAGES]: (chat, viewer) => !chat.shares && joinedLate(chat, viewer),
   [ONLY_SHARED]: (chat, viewer) => !!chat.shares && joinedLate(chat, viewer),
+  'Some messages here were not shared with you.': (chat, viewer) =>
+    !!chat.shares && viewer.truth.in(chat, 'left', 'removed', 'edited').length > 0,
   [WHILE_AWAY]: (chat, { truth, device }) => truth.in(chat, 'left', 'removed').some(({ who }) => who === device.person),
   'Some messages from before you signed in here are not on this device.': (chat, { truth, device, since }) => {
     const history = truth.all('gotHistory').find(fact => fact.device === device && fact.end <= since)
@@ -101,7 +103,7 @@ export const REMARKS: Record<string, ((chat: Chat, viewer: Viewer) => boolean) |
       )
       .some(said => truth.members(chat, said.start).includes(device.person) && !truth.witnessed(device, chat, said))
   },
-  'A member has shared earlier messages with this device. Some may be missing.': (chat, { truth, device }) =>
+  'Some messages from before you signed in here may be missing.': (chat, { truth, device }) =>
     !!chat.shares && truth.in(chat, 'added', 'shared').some(({ who }) => who === device.person),
   'Some messages were sent while this device was out of the conversation.': (chat, { truth, device }) => {
     const first = truth.in(chat, 'left', 'removed', 'cutOff').find(({ who }) => who === device.person)

@@ -23,10 +23,9 @@ export interface Receiver {
 }
 
 /** A message with its edit and its reactions. The message has no data if the share has left out its first version. */
-export interface Checked {
+export interface Checked extends Omit<Thread, 'entries'> {
   id: string
   items: Item[]
-  hasAllVotes: boolean
 }
 
 type Verdict = { id: string; item: Item; meaning: Meaning } | 'stranger' | 'invalid' | 'undecided'
@@ -63,7 +62,7 @@ async function checkEntry(receiver: Receiver, { author, proof, data }: Signed, l
 /** Returns the threads that pass the checks. If `isDecided` is false, a later attempt may keep more of them. */
 export async function checkThreads(receiver: Receiver, threads: Thread[]) {
   let isDecided = true
-  const check = async ({ entries, hasAllVotes }: Thread): Promise<Checked[]> => {
+  const check = async ({ entries, ...claims }: Thread): Promise<Checked[]> => {
     const edit = entries.find(isEdit)
     const leftOut = edit && entries[0]?.data.length === 0 ? meaningIn(edit).target : undefined
     const verdicts = await Promise.all(entries.map((entry, i) => checkEntry(receiver, entry, i ? undefined : leftOut)))
@@ -71,7 +70,7 @@ export async function checkThreads(receiver: Receiver, threads: Thread[]) {
     const [first] = verdicts
     if (typeof first !== 'object' || first.meaning.kind !== 'message') return []
     if (entries.some(entry => isEdit(entry) && entry.author.did !== first.item.sender)) return []
-    const checked = { id: first.id, items: [first.item], hasAllVotes }
+    const checked = { id: first.id, items: [first.item], ...claims }
     for (const [i, entry] of entries.entries()) {
       const verdict = verdicts[i]
       if (i === 0 || verdict === 'stranger') continue

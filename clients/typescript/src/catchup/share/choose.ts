@@ -109,7 +109,8 @@ export async function chooseShare(
     newest.push(row)
   }
 
-  const threads: Thread[] = []
+  const threads = new Map<string, Thread>()
+  const leftOut = new Set<string>()
   const room = { entries: MAX_ENTRIES, bytes: MAX_BYTES }
   const take = (entries: Signed[]) => {
     const bytes = entries.reduce((sum, entry) => sum + sizeOf(entry), 0)
@@ -121,16 +122,30 @@ export async function chooseShare(
   for (const row of new Map([...pinned, ...first, ...newest].map(row => [row.id, row])).values()) {
     if (room.entries === 0) break
     const versions = await versionsOf(scrollback, row, missed)
-    if (!versions || !take(versions)) continue
+    const isTaken = versions && take(versions)
+    // A message without a proof was never meant for newcomers, so they do not learn of it.
+    if (!isTaken && !row.erased && (await signedAt(scrollback, row.source))) leftOut.add(row.id)
+    if (!isTaken) continue
     const present = row.reactions?.filter(({ sender }) => members.has(sender)) ?? []
     const reactions: Signed[] = []
     for (const { source } of present) reactions.push(...[(await signedAt(scrollback, source)) ?? []].flat())
     const fits = take(reactions)
     const isWhole = fits && reactions.length === present.length && (await goesFirst(scrollback, row))
-    threads.push({
+    threads.set(row.id, {
       entries: [...versions, ...(fits ? reactions : [])],
       hasAllVotes: isWhole && (await missed.hasAllReactions(scrollback, row)),
     })
   }
-  return { seq, threads }
+  // A stretch that is left out is marked on the shared message after it, or if there is none, on the one before.
+  let next: Thread | undefined
+  let isNewestLeftOut = false
+  for (const { id } of newest) {
+    const thread = threads.get(id)
+    if (thread && !next && isNewestLeftOut) thread.leftOut = 'after'
+    next = thread ?? next
+    if (!leftOut.has(id)) continue
+    if (next) next.leftOut = next.leftOut === 'after' || next.leftOut === 'both' ? 'both' : 'before'
+    else isNewestLeftOut = true
+  }
+  return { seq, threads: [...threads.values()] }
 }

@@ -2,6 +2,7 @@
 import { fingerprint } from '../../account/lookups.js'
 import { importKey, seal, unseal } from '../../base/bytes.js'
 import { decodeCbor, encodeCbor } from '../../content/cbor.js'
+import type { LeftOut } from '../../content/fold.js'
 import { meaningOf } from '../../content/meaning.js'
 import { contentId, roomUri } from '../../content/mimi.js'
 import { damaged } from '../../files/exchange.js'
@@ -10,6 +11,7 @@ import type { DeviceKey } from '../../mls/engine.js'
 export const MAX_ENTRIES = 1000
 export const MAX_BYTES = 1 << 20
 const KEY_BYTES = 16
+const SIDES = [undefined, 'before', 'after', 'both'] as const
 
 /** A message, an edit or a reaction. `data` is empty for the first version of an edited message. */
 export interface Signed {
@@ -21,10 +23,11 @@ export interface Signed {
   seq?: number
 }
 
-/** A message, followed by its latest edit and its reactions. `hasAllVotes` is the sharer's unverified claim. */
+/** A message, followed by its latest edit and its reactions. The other fields are the sharer's unverified claims. */
 export interface Thread {
   entries: Signed[]
   hasAllVotes: boolean
+  leftOut?: LeftOut
 }
 
 export interface Share {
@@ -58,7 +61,11 @@ export async function sealShare({ seq, threads }: Share): Promise<{ bytes: Uint8
     if (!indexes.has(name)) indexes.set(name, keys.push([author.did, author.deviceId, author.signatureKey]) - 1)
     return [indexes.get(name), proof, data]
   }
-  const written = threads.map(({ entries, hasAllVotes }) => [entries.map(write), hasAllVotes])
+  const written = threads.map(({ entries, hasAllVotes, leftOut }) => [
+    entries.map(write),
+    hasAllVotes,
+    SIDES.indexOf(leftOut),
+  ])
   const key = crypto.getRandomValues(new Uint8Array(KEY_BYTES))
   return { bytes: await seal(await importKey(key), '', encodeCbor([seq, keys, written])), key }
 }
@@ -84,9 +91,10 @@ export async function openShare(sealed: Uint8Array, key: Uint8Array): Promise<Sh
       ++total > MAX_ENTRIES
         ? refuse()
         : { author: authors[count(index)] ?? refuse(), proof: bytes(proof), data: bytes(data) }
-    const toThread = ([entries, all]: unknown[]) => ({
+    const toThread = ([entries, all, sides]: unknown[]) => ({
       entries: list(entries).map(list).map(read),
       hasAllVotes: all === true,
+      leftOut: SIDES.find((_, i) => i === sides),
     })
     return { seq: count(seq), threads: list(threads).map(list).map(toThread) }
   } catch {

@@ -102,11 +102,11 @@ export const itemsOf = (threads: Checked[]): Item[] =>
 
 /** Notes that the messages are up to date as far as the sharer has read, and which of the polls have all votes. */
 export async function noteShared(scrollback: Scrollback, threads: Checked[], shared: { seq: number; at: string }) {
-  for (const { id, hasAllVotes } of threads) {
+  for (const { id, hasAllVotes, leftOut } of threads) {
     const found = await scrollback.rows.find(id)
     if (found?.row.kind !== 'message') continue
     const { source } = found.row
-    scrollback.rows.put({ ...found, row: { ...found.row, shared, ...(hasAllVotes && { allVotes: shared }) } })
+    scrollback.rows.put({ ...found, row: { ...found.row, shared, leftOut, ...(hasAllVotes && { allVotes: shared }) } })
     // The mark is stored with the imported message, so that archives include it.
     if (hasAllVotes && source.offset !== undefined) await scrollback.contents.amend(source, { votesUpTo: shared.seq })
     scrollback.touch()
