@@ -271,7 +271,7 @@ func openAllConnections(t *testing.T, s *Store) {
 // Sessions can be renewed while all other connections are in use.
 func TestSessionsHaveTheirOwnConnection(t *testing.T) {
 	tier.More(t)
-	s, conn := newStore(t, func(c *Config) { c.MaxConnections = minConnections })
+	s, conn := newStore(t, func(c *Config) { c.MaxConnections, c.LockTimeout = minConnections, 5*time.Second })
 	newConvo(t, s, "aa", "did:plc:alice")
 	ses := session(t, s)
 	openAllConnections(t, s)

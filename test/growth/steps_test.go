@@ -370,6 +370,9 @@ var adminSteps = []step{
 	route("GET /metrics", 0, "/metrics", ""),
 	route("GET /integrity", data|convos, "/integrity", ""),
 	route("GET /conversations/{convoId}", data|members, "/conversations/"+live, ""),
+	route("GET /accounts/{did}", convos, "/accounts/"+alice, ""),
+	route("GET /accounts/{did}: in a conversation", convos|members, "/accounts/"+alice+"?convoId="+live, ""),
+	route("GET /accounts/{did}/activity", 0, "/accounts/"+alice+"/activity", ""),
 	route("GET /exports/{did}", convos, "/exports/"+alice, ""),
 	route("GET /erasures/{did}", 0, "/erasures/"+alice, ""),
 	{"PUT /erasures/{did}", 0, func(w *world) {
