@@ -5,7 +5,6 @@ import { test, type TestContext } from 'node:test'
 import type { Conversation, Group } from '@catbird/client'
 import type { Page } from '../src/api/api.js'
 import { composeDeletion } from '../src/content/compose.js'
-import { legacyId } from '../src/content/legacy.js'
 import { reportTag } from '../src/content/mimi.js'
 import { gapsOf, joined, open, texts, until } from './support/clients.js'
 import { engine } from './support/mls.js'
@@ -35,7 +34,7 @@ const without = (seq: number) =>
 for (const kind of ['a plain direct conversation', 'an upgraded group']) {
   for (const hasRight of [false, true]) {
     const title = `a deletion ${hasRight ? 'with' : 'without'} the right ${hasRight ? 'excuses a' : 'excuses no'} message`
-    test(`${title} by its id of release 0.2, in ${kind}`, async t => {
+    test(`${title} of send(), in ${kind}`, async t => {
       const [alice, bob] = await Promise.all([open(t, { protection: 'off' }), open(t, { protection: 'off' })])
       const phone = await open(t, { did: bob.did, deviceId: 'phone', protection: 'off' })
       const isGroup = kind === 'an upgraded group'
@@ -45,7 +44,7 @@ for (const kind of ['a plain direct conversation', 'an upgraded group']) {
       await phone.close()
       await aliceChat.send('dropped')
       await aliceChat.send('next')
-      const { seq, createdAt } = (await bobChat.messages().next()).value!
+      const { seq, id: dropped } = (await bobChat.messages().next()).value!
       if (isGroup) {
         await alice.close()
         aliceChat = (await open(t, { ...alice.options, protection: 'preferred' })).conversation(id)
@@ -53,7 +52,7 @@ for (const kind of ['a plain direct conversation', 'an upgraded group']) {
         await until(bob, 'change', () => bobChat.info.protected)
       }
       const [did, chat] = hasRight ? [alice.did, aliceChat] : [bob.did, bobChat]
-      await forgeDeletion(t, did, chat, legacyId(alice.did, createdAt, id))
+      await forgeDeletion(t, did, chat, dropped)
       await bobChat.send('last')
 
       const phoneChat = (await open(t, { ...phone.options, fetch: without(seq) })).conversation(id)

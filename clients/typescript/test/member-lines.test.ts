@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Conversation, TimelineEntry } from '@catbird/client'
-import { disprovedAmong } from '../src/timeline/disproved.js'
+import { disprovedAmong } from '../src/migrations/departures.js'
 import { copyableStore, fitting, joined, methodOf, open, pair, unreachable, until } from './support/clients.js'
 import { crashing, KINDS } from './support/crashes.js'
 import { recorded, RECORDINGS, replay } from './support/recording.js'

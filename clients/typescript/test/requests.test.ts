@@ -18,13 +18,12 @@ import {
 } from './support/clients.js'
 import { eventually, startPushService } from './support/pushservice.js'
 
-/** Returns a fetch that records its methods, and a function that takes them. `missing` are unknown to the server. */
-function record(...missing: string[]) {
+/** Returns a fetch that records its methods, and a function that takes them. */
+function record() {
   const calls: string[] = []
   const recording: typeof fetch = async (url, init) => {
-    const method = methodOf(url) ?? ''
-    calls.push(method)
-    return missing.includes(method) ? Response.json({ error: 'MethodNotFound' }, { status: 404 }) : fetch(url, init)
+    calls.push(methodOf(url) ?? '')
+    return fetch(url, init)
   }
   return { fetch: recording, calls, take: () => calls.splice(0).sort() }
 }
@@ -104,17 +103,14 @@ test('requests: one request answers the lists of a start until something changes
   await first.block('did:example:carol')
   await first.close()
   await open(t, { did: first.did, deviceId: 'second' })
-  const start = async (wire = record()) => {
+  const start = async () => {
+    const wire = record()
     const me = await open(t, { ...first.options, fetch: wire.fetch })
     assert.equal((await me.listDevices()).length, 2)
     await until(me, 'online', () => me.online)
     assert.deepEqual([await me.blocks(), await me.joinRequests()], [['did:example:carol'], []])
     return { me, wire }
   }
-
-  const old = await start(record('getUpdates'))
-  assert(old.wire.take().includes('getBlocks'))
-  await old.me.close()
 
   const usual = await start()
   assert.equal(await usual.me.testPush(), 'sent')

@@ -49,7 +49,6 @@ test('the texts of a search follow the messages, also in a store of release 0.4'
   const long = `${'LONG '.repeat(300)}ROPE`
   assert.equal(keysLike(base, /^message\//).length, 66)
   await (await openWithTexts(t, options, base)).close()
-  assert.equal(keysLike(base, /^message\//).length, 2, 'the full page is packed')
 
   const copy = async (t: TestContext, more: Partial<Options> = {}) => {
     const values = new Map(base)

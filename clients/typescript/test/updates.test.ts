@@ -113,23 +113,16 @@ test('updates: a message that arrives during the request is not lost', async t =
   await assertTexts(me.conversation(id), 'first', 'second', 'third')
 })
 
-test('updates: a device loses nothing at a node of release 0.6, and repeats a refused request', async t => {
-  const { alice, bob, bobChat, id } = await away(t)
-  const refusing = (status: number, error: string, times: number): typeof fetch => {
-    return async (url, init) =>
-      methodOf(url) === 'getUpdates' && times-- > 0 ? Response.json({ error }, { status }) : fetch(url, init)
-  }
+test('updates: a device repeats a refused request', async t => {
+  const { alice, bobChat, id } = await away(t)
+  let refusals = 1
+  const refusing: typeof fetch = async (url, init) =>
+    methodOf(url) === 'getUpdates' && refusals-- > 0
+      ? Response.json({ error: 'Overloaded' }, { status: 503 })
+      : fetch(url, init)
   await bobChat.post('second')
-  const invitation = await bob.create({ members: [alice.did] })
-  const old = await reopen(t, alice, refusing(404, 'MethodNotFound', Infinity))
-  await assertTexts(old.me.conversation(id), 'first', 'second')
-  await reaches(old.me, invitation.id, 'active')
-  assert.deepEqual(old.me.errors, [])
-  await old.me.close()
-
-  await bobChat.post('third')
-  const busy = await reopen(t, alice, refusing(503, 'Overloaded', 1))
-  await assertTexts(busy.me.conversation(id), 'first', 'second', 'third')
+  const busy = await reopen(t, alice, refusing)
+  await assertTexts(busy.me.conversation(id), 'first', 'second')
   assert.equal(busy.calls.includes('getMessages'), false)
 })
 

@@ -17,7 +17,7 @@ export interface Asked {
   key: string
   until: number
   name: string
-  /** Release 0.5 has stored none, and its server returns none. */
+  /** Missing unless the server has returned a valid record. */
   record?: Pick<OpenedRecord, 'convoId' | 'expiresAt' | 'by' | 'admins'>
   /** Set once the server no longer lists the request, and so cannot tell. */
   outcome?: 'answered' | 'ended'

@@ -78,8 +78,8 @@ export class Session {
   link?: Input<'createSession'>['link']
   /** What the server supports, according to the last session. */
   features: string[] = []
-  /** The server's retention, according to the last session. Servers of release 0.6 do not report it. */
-  retention?: Retention
+  /** The server's retention, according to the last session. */
+  retention: Retention = { seconds: 0, minSeconds: 0 }
   /** Called when `signedOut` or `removed` has changed. */
   onChange?: () => void
   /** The last session that this process has started. */
@@ -165,10 +165,7 @@ export class Session {
     return this.#kept ? Promise.resolve(this.#kept.accessToken) : this.accessToken()
   }
 
-  /**
-   * Takes the server's time from a subscription that is ready. `serverTime` is missing if the subscription has ended,
-   * or if the node runs release 0.6.
-   */
+  /** Takes the server's time from a subscription that is ready. `serverTime` is missing if the subscription has ended. */
   noteSubscription(serverTime?: string): void {
     this.#subscribed.resolve(serverTime)
     if (!serverTime) this.#kept = undefined
@@ -291,9 +288,9 @@ export class Session {
   }
 
   async #begin(created: Created & Partial<Kept>, admit?: Session['admit']): Promise<string> {
-    const { accessToken, serverTime, features, retentionSeconds: seconds, minRetentionSeconds } = created
-    this.retention = seconds === undefined ? undefined : { seconds, minSeconds: minRetentionSeconds ?? seconds }
-    this.clock.set(serverTime ? Date.parse(serverTime) : Date.now())
+    const { accessToken, serverTime, features, retentionSeconds = 0, minRetentionSeconds = 0 } = created
+    this.retention = { seconds: retentionSeconds, minSeconds: minRetentionSeconds }
+    this.clock.set(Date.parse(serverTime))
     this.#timeCheck = undefined
     this.features = features
     this.#refusals = this.#keyRefusals = 0

@@ -19,7 +19,7 @@ export interface Own extends Revision {
   incomplete?: string[]
   /**
    * The backups that can go once this one is complete and their writer has ended: those that the device has imported
-   * with this code, and its own earlier ones. Release 0.5's `absorbed` is ignored, because it mixes codes.
+   * with this code, and its own earlier ones.
    */
   replaces?: Revision[]
 }

@@ -461,7 +461,7 @@ export class Catbird {
   }
 
   /** Returns how long the server keeps new messages and files. */
-  retention(): Promise<Retention | undefined> {
+  retention(): Promise<Retention> {
     return this.#backend.call('retention')
   }
 

@@ -1,4 +1,4 @@
-// The dimensions and previews of a message's files. They are in an extension, which clients of release 0.3 skip.
+// The dimensions and previews of a message's files. They are in an extension.
 import { CatbirdError } from '../base/errors.js'
 import { MAX_PICTURE_BYTES } from '../model/limits.js'
 import type { Appearance, Picture } from '../model/types.js'

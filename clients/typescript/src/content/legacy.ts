@@ -21,3 +21,6 @@ export function withType<M extends Raw>(message: M, convoId: string): M {
 /** Returns the id that a message has on a device where release 0.2 has stored it. */
 export const legacyId = (sender: string, createdAt: string, convoId: string) =>
   idOf({ sender, createdAt, data: new Uint8Array() }, convoId)
+
+/** Releases 0.4 to 0.7 have marked the messages of plain conversations that may have a legacyId() on other devices. */
+export const mayHaveLegacyId = (message: object) => 'plain' in message

@@ -9,6 +9,8 @@ import { CatbirdError, forApp, hasCode, toData, toError } from '../base/errors.j
 import { bytesOf } from '../base/json.js'
 import type { DeviceEvent } from '../model/internal.js'
 import type { Options } from '../model/types.js'
+import { hideFalseDepartures } from '../migrations/departures.js'
+import { convertIndexes } from '../migrations/indexes.js'
 import { Records } from '../store/store.js'
 import { Timelines } from '../timeline/timelines.js'
 import { Actors } from './actors.js'
@@ -53,7 +55,10 @@ export class Device implements Backend {
       id => this.#listing.refetch(id),
       (id, all) => this.#links.newcomersTo(id, all),
     )
-    this.#listing = new Listing(context, this.#actors, this.#timelines, () => this.#directs.reviewBlocks.wake())
+    this.#listing = new Listing(context, this.#actors, this.#timelines, () => {
+      this.#directs.reviewBlocks.wake()
+      hideFalseDepartures(context, this.#timelines.follower).catch(context.report)
+    })
     this.#keeper = new Keeper(context, this.#timelines.follower, fetchFilesTotal)
     this.#directs = new Directs(context, this.#actors, this.#listing)
     this.#links = new JoinLinks(context, this.#actors, id => this.#listing.fetch(id))
@@ -122,12 +127,13 @@ export class Device implements Backend {
   }
 
   async #load(): Promise<void> {
-    const { keyPackages, registration } = this.context
+    const { keyPackages, records, registration } = this.context
     await this.#loadClock()
     await keyPackages.load()
     await registration.load()
     await this.#actors.load()
-    await this.#timelines.follower.load()
+    const { follower } = this.#timelines
+    await follower.load(() => convertIndexes(records, follower))
     this.#timelines.cursors.noteOpen()
   }
 

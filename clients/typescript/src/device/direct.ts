@@ -20,9 +20,7 @@ const SUCCESSOR_ATTEMPTS = 4
 /** The direct conversations of a device. */
 export class Directs {
   readonly #running = new Map<string, Promise<string>>()
-  /**
-   * Leaves direct conversations with blocked accounts. Release 0.3, or a device that was killed, can leave them open.
-   */
+  /** Leaves direct conversations with blocked accounts. A device that was killed can leave them open. */
   readonly reviewBlocks = new Task(
     () => this.#endBlocked(),
     error => {

@@ -3,7 +3,7 @@ import { backoff, Task } from '../base/async.js'
 import { readBinary, type Binary } from '../base/binary.js'
 import { BoundedMap } from '../base/boundedmap.js'
 import { equal } from '../base/bytes.js'
-import { CatbirdError, hasCode, toError } from '../base/errors.js'
+import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
 import { damaged } from '../files/exchange.js'
 import type { Source } from '../files/pieces.js'
 import { nameOf, PIECE_BYTES, type FileRef, type Upload } from '../files/ref.js'
@@ -11,7 +11,6 @@ import { digest, getBytes, type Gateway } from '../files/transfer.js'
 import type { ConversationInfo, FileUsage } from '../model/types.js'
 import type { Snapshot } from '../state/snapshot.js'
 import { shownInfo } from '../state/standing.js'
-import { holdEarlierFiles } from '../messages/files.js'
 import type { Follower } from '../messages/follower.js'
 import type { Scrollback } from '../messages/scrollback.js'
 
@@ -110,7 +109,7 @@ export class Keeper {
   async free(convoId?: string): Promise<void> {
     for (const scrollback of this.#select(convoId)) {
       // Otherwise files of earlier messages would be fetched right afterwards.
-      await this.#holdEarlier(scrollback)
+      await this.#indexed(scrollback)
       await this.context.files.free(scrollback.id)
     }
     this.#isFull = this.#hasReportedTotal = false
@@ -125,11 +124,6 @@ export class Keeper {
 
   #indexed(scrollback: Scrollback): Promise<void> {
     return this.follower.read(scrollback, () => undefined, 1)
-  }
-
-  async #holdEarlier(scrollback: Scrollback): Promise<void> {
-    const isGone = () => this.follower.scrollbacks.get(scrollback.id) !== scrollback
-    while (!isGone() && !(await this.follower.read(scrollback, () => isGone() || holdEarlierFiles(scrollback), 1)));
   }
 
   #wake(convoId: string): void {
@@ -155,7 +149,7 @@ export class Keeper {
     const { id, state } = scrollback
     const { files, signer } = this.context
     this.#later.add(id)
-    await this.#holdEarlier(scrollback)
+    await this.#indexed(scrollback).catch(ignore('ConvoNotFound'))
     for await (const file of files.review(id)) {
       // The server would learn that the invitation was seen, and a stranger could fill the store.
       if (!hasConsent(state.current, signer.did)) this.#invitations.add(id)

@@ -130,7 +130,7 @@ export class Listing {
     const unlisted = new Set(
       this.actors.all().flatMap(({ id, state }) => (state.current.info.status === 'removed' ? [] : [id])),
     )
-    if (!(await this.#applyUpdates(unlisted))) await this.#listWithoutUpdates(unlisted)
+    await this.#applyUpdates(unlisted)
     this.#unlisted = [...unlisted]
     for (const id of unlisted) this.actors.find(id)?.checkMembers()
     for (const actor of this.actors.all()) if (actor.state.current.info.status === 'removed') actor.wake()
@@ -139,14 +139,11 @@ export class Listing {
     this.onListed()
   }
 
-  /**
-   * Applies getUpdates, and removes the listed conversations from `unlisted`. Returns false if a node lacks getUpdates.
-   */
-  async #applyUpdates(unlisted: Set<string>): Promise<boolean> {
+  /** Applies getUpdates, and removes the listed conversations from `unlisted`. */
+  async #applyUpdates(unlisted: Set<string>): Promise<void> {
     const { actors, context } = this
     for (let cursor: string | undefined; ;) {
       const updates = await fetchUpdates(context, (after, limit) => this.#describe(after, limit), cursor)
-      if (!updates) return false
       for (const known of updates.unchanged) {
         const actor = actors.find(known.sent.convoId)
         actor?.noteUnchanged(known, updates.asOf.interruptions)
@@ -161,22 +158,11 @@ export class Listing {
         return isUsable
       })
       const observed = await this.#observeAll(usable, updates.asOf.time, 0)
-      if (!(cursor = updates.cursor)) return true
+      if (!(cursor = updates.cursor)) return
       // The entries stay in memory until they are applied, so the next page waits for those of this one.
       const last = observed.findLast(({ ahead }) => ahead)
       await actors.find(last?.view.id)?.catchUp()
     }
-  }
-
-  /** Lists with getConvos while a cluster upgrades from release 0.6. Each conversation then fetches its own log. */
-  async #listWithoutUpdates(unlisted: Set<string>): Promise<void> {
-    await this.context.registration.check()
-    let cursor: string | undefined
-    do {
-      const page = await this.#fetchPage({ limit: 100, cursor })
-      for (const view of page.conversations) unlisted.delete(view.id)
-      cursor = page.cursor
-    } while (cursor)
   }
 
   #describe(after: string, limit: number): Known[] {

@@ -19,12 +19,8 @@ export interface Updates {
 /** Returns the conversations after `cursor` whose logs the device can continue, in the order of their ids. */
 type Describe = (cursor: string, limit: number) => Known[]
 
-/** Returns undefined if the node is of release 0.6. The first page also checks the device's registration. */
-export async function fetchUpdates(
-  context: WorkerContext,
-  describe: Describe,
-  cursor?: string,
-): Promise<Updates | undefined> {
+/** The first page also checks the device's registration. */
+export async function fetchUpdates(context: WorkerContext, describe: Describe, cursor?: string): Promise<Updates> {
   // An interruption outdates the earlier attempts, so each one has its own `asOf`.
   for (let attempt = 1; ; attempt++) {
     try {
@@ -32,7 +28,6 @@ export async function fetchUpdates(
     } catch (cause) {
       context.lifetime.throwIfEnded()
       const error = toError(cause)
-      if (error.code === 'MethodNotFound') return undefined
       if (attempt >= MAX_ATTEMPTS || !isWorthRepeating(error)) throw error
       await context.api.pause(error, attempt)
     }

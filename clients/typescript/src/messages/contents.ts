@@ -1,5 +1,4 @@
 import type { Source } from '../content/fold.js'
-import { withType } from '../content/legacy.js'
 import type { Item, Mark } from '../state/snapshot.js'
 import type { Records } from '../store/store.js'
 import { marksOf } from './duplicates.js'
@@ -43,13 +42,8 @@ export class Contents {
   }
 
   imported(page: number): Promise<Item[]> {
-    if (this.#last?.page !== page) {
-      const stored = this.records.get<Item[]>(this.keyOf(page))
-      this.#last = {
-        page,
-        items: stored.then((items = []) => items.map(item => withType(item, this.messages.state.id))),
-      }
-    }
+    if (this.#last?.page !== page)
+      this.#last = { page, items: this.records.get<Item[]>(this.keyOf(page)).then(items => items ?? []) }
     return this.#last.items
   }
 

@@ -14,12 +14,11 @@ const MAX_RANGES = 200
  */
 export function coverageOf(snapshot: Snapshot, clearedTo?: number, leftOut: Covered[] = []): Covered[] {
   const { seq, anchor, holds, heard, imported = [] } = snapshot
-  const gaps = gapsOf(snapshot)
-  const holes = [...gaps, ...(heard?.waiting ?? []), ...leftOut].sort((a, b) => a.fromSeq - b.fromSeq)
+  const holes = [...gapsOf(snapshot), ...(heard?.waiting ?? []), ...leftOut].sort((a, b) => a.fromSeq - b.fromSeq)
   const ranges = clearedTo === undefined ? leftOut.reduce(without, [...imported]) : []
-  // Held messages can be anywhere, and so can the gaps that release 0.4 has dropped from a full list.
+  // Held messages can be anywhere.
   if (holds.length > 0 || seq === 0) return ranges
-  let fromSeq = Math.max((clearedTo ?? -1) + 1, gaps.length < MAX_GAPS ? 0 : (gaps[0]?.fromSeq ?? 0))
+  let fromSeq = (clearedTo ?? -1) + 1
   for (const hole of holes) {
     ranges.push({ fromSeq, toSeq: Math.min(seq, hole.fromSeq - 1) })
     fromSeq = Math.max(fromSeq, hole.toSeq + 1)

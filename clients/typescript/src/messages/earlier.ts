@@ -5,7 +5,7 @@ import type { Scrollback } from './scrollback.js'
 
 /**
  * Reports whether an edit of a message that the device lacks is of one from outside the account's membership.
- * Otherwise the message may still arrive, as from an archive. Release 0.3 does not state `sentAt`.
+ * Otherwise the message may still arrive, as from an archive. The edit of a pending message has no `sentAt`.
  */
 export function isForEarlierMembers(
   scrollback: Scrollback,

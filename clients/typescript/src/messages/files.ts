@@ -5,8 +5,6 @@ import { uploadsIn, type Upload } from '../files/ref.js'
 import type { Item, Snapshot } from '../state/snapshot.js'
 import type { Scrollback } from './scrollback.js'
 
-const BATCH = 64
-
 type Place = Pick<Source, 'position' | 'offset'>
 
 const holderAt = ({ position, offset }: Place) => [position, offset ?? []].flat().join('.')
@@ -33,25 +31,4 @@ export function noteUnsentFiles({ id, files }: Scrollback, { outbox, failed }: S
     change.kind === 'send' && change.typed?.attachments ? uploadsOf({ data: change.data, typed: true }, id) : [],
   )
   return files.noteUnsent(id, uploads)
-}
-
-/** Takes up some of the messages that release 0.3 has indexed, newest first. Reports whether it has them all. */
-export async function holdEarlierFiles(scrollback: Scrollback): Promise<boolean> {
-  const { id, contents, rows } = scrollback
-  const { unheld, cleared, imports } = rows.progress
-  const start = cleared?.position ?? 0
-  if (!unheld || (unheld.position <= start && unheld.page <= imports.first)) return true
-  const hold = (item: Item | undefined, place: Place) => holdFiles(scrollback, uploadsOf(item, id), place)
-  if (unheld.position > start) {
-    for (const end = Math.max(start, unheld.position - BATCH); unheld.position > end; unheld.position--) {
-      const place = { position: unheld.position - 1 }
-      await hold(await contents.read(place), place)
-    }
-  } else {
-    const position = unheld.page - 1
-    for (const [offset, item] of (await contents.imported(position)).entries()) await hold(item, { position, offset })
-    unheld.page--
-  }
-  scrollback.noteProgress()
-  return false
 }

@@ -97,11 +97,12 @@ export class Follower {
     })
   }
 
-  /** Loads the indexes after the states. A long backlog, as in a store of an earlier version, is left for later. */
-  async load(): Promise<void> {
+  /** Loads the indexes after the states, and calls `migrate` before it updates them. A long backlog is left for later. */
+  async load(migrate: () => Promise<void>): Promise<void> {
     const all = [...this.scrollbacks.values()]
     await this.context.records.preload(HEADS)
     await Promise.all(all.flatMap(scrollback => [scrollback.load(), scrollback.files.hasAny(scrollback.id)]))
+    await migrate()
     const isShort = (scrollback: Scrollback) => scrollback.backlog <= BATCH && !scrollback.rows.progress.clearing
     for (const scrollback of all) if (!isShort(scrollback)) this.#behind.add(scrollback)
     for (const due = all.filter(isShort); due.length > 0;) {

@@ -14,7 +14,7 @@ import {
 } from '../content/fold.js'
 import { isChoice } from '../content/emoji.js'
 import { kindOf } from '../content/kinds.js'
-import { legacyId } from '../content/legacy.js'
+import { legacyId, mayHaveLegacyId } from '../content/legacy.js'
 import { idOf, MAX_EMOJI_LENGTH, meaningOf, sentAt, sharedIdOf, type Meaning } from '../content/meaning.js'
 import { summarize, SUMMARY_LENGTH } from '../content/summary.js'
 import { uploadsIn, type Upload } from '../files/ref.js'
@@ -66,7 +66,7 @@ export const summaryOf = (
   ...(item.firstSent !== undefined && { firstSentAt: new Date(sentAt(item)).toISOString() }),
 })
 
-export function factOf(item: Item, convoId: string, mayBePlain = item.plain === true): Fact {
+export function factOf(item: Item, convoId: string, mayBePlain = mayHaveLegacyId(item)): Fact {
   const { seq, createdAt, sender, deviceId, late, byAdmin, unauthorized, erased, firstSent, typed, proof, standIn } =
     item
   const whole = meaningOf(item, 4 * SUMMARY_LENGTH)
@@ -239,12 +239,8 @@ type Identity = Pick<MessageRow, 'id' | 'sender' | 'source'>
 
 const legacyIdOf = (scrollback: Scrollback, { sender, source }: Identity) => legacyId(sender, source.at, scrollback.id)
 
-/** Lets the message also be found by a second id, by default the one that release 0.2 has given it. */
-export async function addAlias(
-  scrollback: Scrollback,
-  row: Identity,
-  alias = legacyIdOf(scrollback, row),
-): Promise<void> {
+/** Lets the message also be found by a second id. */
+export async function addAlias(scrollback: Scrollback, row: Identity, alias: string): Promise<void> {
   const { id, sender, source } = row
   const known = await scrollback.rows.find(alias)
   if (known && known.row.kind !== 'awaited') return

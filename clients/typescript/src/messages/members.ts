@@ -56,7 +56,7 @@ export function updateMembers(
   const isGone = (did: string) =>
     charterOf(group, self) !== undefined || [removed, ...left].includes(did) || !listed.has(did)
   const lost = minus(known, present).filter(isGone)
-  // Release 0.4 has stored no `departed`, so an unlisted account may be one whose departure is already shown.
+  // A restore can bring back the leaf of an account whose departure is already shown. The server does not list it.
   const gained = minus(present, known).filter(did => added.includes(did) || listed.has(did))
   const isEvicting = (did: string) => outbox.some(c => c.kind === 'remove' && c.did === did && c.eviction)
   const leaving = (did: string) => {

@@ -1,14 +1,12 @@
 import type { Context } from '../account/context.js'
-import { ignore } from '../base/errors.js'
 import type { Source } from '../content/fold.js'
-import { withType } from '../content/legacy.js'
+import { mayHaveLegacyId } from '../content/legacy.js'
 import { hasExpired, idOf, meaningOf } from '../content/meaning.js'
 import type { Missing } from '../state/messagefields.js'
 import { patchMessages, type News, type Patch } from '../state/patch.js'
 import { noteStamped } from '../state/review.js'
 import { notePointer } from '../state/sharing.js'
 import type { Item, Snapshot } from '../state/snapshot.js'
-import { isNeverPlain } from '../state/standing.js'
 import type { State, StateView, Watcher } from '../state/state.js'
 import type { Write } from '../store/store.js'
 import { addedGaps, gapsOf, MAX_GAPS, toGap } from './gaps.js'
@@ -24,7 +22,7 @@ const HISTORY_PAGE_BYTES = 16 << 20
 export type Location = Pick<Source, 'position' | 'offset'>
 
 /** What code outside the conversation's task can use. */
-export type MessagesView = Pick<Messages, 'state' | 'index' | 'read' | 'erase' | 'pack' | 'page'>
+export type MessagesView = Pick<Messages, 'state' | 'index' | 'read' | 'erase' | 'page'>
 
 /** The stored messages of one conversation. Each is written by the state update that raises `messageCount` for it. */
 export class Messages implements Watcher {
@@ -61,7 +59,7 @@ export class Messages implements Watcher {
     const timer = entryBefore(state.current, item)
     if (timer) await state.update(await this.write(timer))
     const { current, self } = state
-    const message = withTimer(current, item.typed || isNeverPlain(current) ? item : { ...item, plain: true })
+    const message = withTimer(current, item)
     const { messageCount } = current.info
     this.index?.scrollback.added(messageCount, message)
     this.#pages.add(messageCount, message)
@@ -74,12 +72,8 @@ export class Messages implements Watcher {
     ]
   }
 
-  async read(position: number): Promise<Item> {
-    const stored = await this.#pages.read(position)
-    const item = withType(stored, this.#state.id)
-    const { creator, info } = this.#state.current
-    // Release 0.2 had only plain groups, in which the creator can delete the messages of others.
-    return item !== stored && item.sender === creator && !info.direct ? { ...item, byAdmin: true } : item
+  read(position: number): Promise<Item> {
+    return this.#pages.read(position)
   }
 
   /** Returns the messages from a position on, as an app sees them. */
@@ -100,21 +94,12 @@ export class Messages implements Watcher {
     return this.#state.mailbox.request(async () => {
       const message = await this.read(position)
       if (message.erased) return
-      // A plain message from another device of the account counts as own: this device may have edited it, and the
-      // deletion may name only its id of release 0.2.
-      const isOwn = message.repeatable === true || (message.plain && message.sender === this.#state.self)
+      // A message from another device of the account counts as own if its deletion may name only its id of release 0.2,
+      // because this device may have edited it.
+      const isOwn = message.repeatable === true || (mayHaveLegacyId(message) && message.sender === this.#state.self)
       if (isOwn && why === 'deleted') await this.onOwnDeleted?.(position)
       await this.#pages.replace(position, this.#erased(message, why))
     })
-  }
-
-  /** Requests that the messages at these positions are moved into their pages, if the pages are full. */
-  async pack(positions: number[]): Promise<void> {
-    const state = this.#state
-    // A conversation that is being forgotten refuses the request.
-    await state.mailbox
-      .request(() => this.#pages.pack(positions, state.stored.info.messageCount))
-      .catch(ignore('ConvoNotFound'))
   }
 
   /** Records that a copy of the message has reached the members who have a leaf. The caller stores the patch. */

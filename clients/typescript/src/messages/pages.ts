@@ -89,17 +89,6 @@ export class Pages {
     await this.records.set(key, page)
   }
 
-  /** Packs the pages of these positions, if they are full with `count` messages in the store. */
-  async pack(positions: number[], count: number): Promise<void> {
-    for (const start of new Set(positions.map(startOf))) {
-      const singles = count >= start + PAGE_MESSAGES ? await this.#smallSingles(start) : []
-      if (singles.length <= 1) continue
-      const page = await this.#pageWith(start, singles)
-      await this.records.commit([put(this.#pageKey(start), page), ...singles.map(([at]) => drop(this.#ownKey(at)))])
-      this.#cache.set(this.#pageKey(start), Promise.resolve(page))
-    }
-  }
-
   /** Deletes all `count` messages. */
   async deleteAll(count: number): Promise<void> {
     for (let start = 0; start < count; start += PAGE_MESSAGES) {

@@ -1,4 +1,4 @@
-// A purge does not cover the reactions to its messages, and neither does a deletion by a message's id of release 0.2.
+// A purge does not cover the reactions to its messages, and neither does a deletion by a message's alias.
 // A device that erases those from the server sends a deletion of its own, so that they do not look withheld.
 import { randomId } from '../base/bytes.js'
 import { composeDeletion } from '../content/compose.js'

@@ -26,7 +26,7 @@ export type GroupChange =
 
 export type MemberRow = Extract<EventRow, MemberChange>
 
-/** A `closed` row is hidden: it turned out false, or is a placeholder. Only releases up to 0.4 stored rows for gaps. */
+/** A `closed` row is hidden: it turned out false, or is a placeholder. */
 export type EventRow = { id: string; at: string; closed?: true } & (
   | MemberChange
   | { kind: 'device'; did: string; deviceId: string }

@@ -4,7 +4,6 @@ import { MAIN, PAGE_ROWS, type Rows } from './rows.js'
 
 /** Beyond this number of runs, a message follows the one that was imported last. */
 const MAX_RUNS = 512
-/** Stores of release 0.3 have further lists of imported messages. */
 const IMPORTED = 'imported'
 
 /** A range of a list. Without `to`, it includes the rows that are added later. */
@@ -61,8 +60,8 @@ async function split(rows: Index, at: number, time: number): Promise<void> {
 }
 
 /**
- * Moves stored messages before the imported ones that are newer: an archive can be ahead of the device, and release 0.3
- * has put all of it first. Reports whether there were any.
+ * Moves stored messages before the imported ones that are newer: an archive can be ahead of the device.
+ * Reports whether there were any.
  */
 export async function placeStored(rows: Index): Promise<boolean> {
   const { runs } = rows.progress
@@ -101,8 +100,7 @@ async function timeAt(rows: Index, list: string, index: number): Promise<number>
     const row = await rows.get(list, at)
     if (row.kind === 'message') return Math.min(time, Date.parse(row.source.at))
     if (list !== MAIN && 'at' in row) return Date.parse(row.at)
-    // The row of a gap of release 0.4 has grown until the next message.
-    if ('at' in row && row.kind !== 'missing') time = Math.min(time, Date.parse(row.at))
+    if ('at' in row) time = Math.min(time, Date.parse(row.at))
   }
   return time
 }

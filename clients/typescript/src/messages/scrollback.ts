@@ -18,7 +18,6 @@ import { noteUnsentFiles, releaseFiles } from './files.js'
 import { add, expire, factOf, summaryOf, type Fact } from './indexer.js'
 import type { Location, MessagesView } from './messages.js'
 import { followPurges, type Purge } from './purges.js'
-import { allRows, repair, type Unchecked } from './repair.js'
 import { Rows, type Cache } from './rows.js'
 import { placeStored, rangesOf, type Range, type Run } from './runs.js'
 import { Texts } from './texts.js'
@@ -41,8 +40,6 @@ export interface Progress {
   reading: Reading
   activeAt: number
   members?: string[]
-  /** Missing in an index of release 0.4 or earlier, until hideDisproved() has checked it. */
-  membersChecked?: true
   /** When the account first joined, or 0 if it was a member from the start. */
   joinedAt?: number
   /** When the account last joined, if it has joined more than once. */
@@ -53,8 +50,6 @@ export interface Progress {
   purges?: Purge[]
   /** The messages on which a later choice of the account may have overruled its reactions. Nothing else lists them. */
   contested?: string[]
-  /** What repair() has yet to check. An index of release 0.3 lacks it. */
-  unchecked?: Unchecked
   /** Content that is marked as erased in the rows, but that may still be in the store. */
   erasing: { source: Source; why: Erasure }[]
   /** The number of erasures in each block. A backup uses it to find the changed blocks without reading any message. */
@@ -62,10 +57,6 @@ export interface Progress {
   /** What clearHistory() has yet to remove: the stored messages in a range, and records. */
   clearing?: { next: number; end: number; keys: string[] }
   cleared?: Cleared
-  /** The ids of the rows that release 0.4 stored for gaps that are now computed. Its other gap rows are still shown. */
-  computedGaps?: string[]
-  /** The messages before this position and page have not been passed to holdFiles() yet. Missing in release 0.3. */
-  unheld?: { position: number; page: number }
 }
 
 const idsOf = ({ id, alias }: Fact) => (alias === undefined ? [id] : [id, alias])
@@ -108,15 +99,7 @@ export class Scrollback {
     const { state } = messages
     const reading = { count: 0, marker: 0, seq: 0, lastSeq: 0 }
     const imports = { first: 0, next: 0, end: 0, messages: 0 }
-    const progress: Progress = {
-      position: 0,
-      imports,
-      runs: [],
-      reading,
-      activeAt: 0,
-      erasing: [],
-      membersChecked: true,
-    }
+    const progress: Progress = { position: 0, imports, runs: [], reading, activeAt: 0, erasing: [] }
     this.rows = new Rows(cache, state.id, progress)
     this.contents = new Contents(context.records, messages)
     this.events = new Events(this, context.records, () => new Date(context.api.session.now()).toISOString())
@@ -254,10 +237,9 @@ export class Scrollback {
   async step(): Promise<boolean> {
     const { progress } = this.rows
     const snapshot = this.#latest
-    progress.unheld ??= { position: progress.position, page: progress.imports.next }
     if (progress.clearing) await this.#clearSome(progress.clearing)
     else if (progress.imports.next < progress.imports.end) await this.#indexImported()
-    else if ((await this.#indexStored(snapshot)) && (await this.#repair()) && (await this.#expire())) {
+    else if ((await this.#indexStored(snapshot)) && (await this.#expire())) {
       const hasOtherUnsent = this.snapshot.outbox !== snapshot.outbox || this.snapshot.failed !== snapshot.failed
       if (hasOtherUnsent || !this.#hasNotedUnsent) await noteUnsentFiles(this, snapshot)
       this.#hasNotedUnsent = true
@@ -329,7 +311,6 @@ export class Scrollback {
     progress.position = end
     progress.imports = { first: pages, next: pages, end: pages, messages: 0 }
     progress.runs = []
-    progress.unchecked = {}
     progress.reading = { ...progress.reading, count: 0, marker: 0, unseen: undefined, imported: undefined }
     this.#facts.clear()
     this.#preview = undefined
@@ -384,15 +365,6 @@ export class Scrollback {
     await this.events.addRows(progress.position)
     if (await placeStored(this.rows)) this.touch(false)
     return true
-  }
-
-  /** Reports whether nothing was left to check. */
-  async #repair(): Promise<boolean> {
-    const unchecked = (this.rows.progress.unchecked ??= allRows(this))
-    if (Object.keys(unchecked).length === 0) return true
-    await repair(this, unchecked, BATCH)
-    this.touch()
-    return Object.keys(unchecked).length === 0
   }
 
   /** Reports whether nothing was due. */

@@ -57,19 +57,10 @@ export class Texts {
     if (name === undefined || !list) return this.#writesFor(due)
     const start = this.count(name)
     const end = Math.min(start + MAX_ADDED, list.count - (list.count % PAGE_ROWS))
-    const writes = await this.#writesFor([...due, ...(await this.#packed(name, start, end))])
+    for (let index = start; index < end; index++) due.push({ list: name, index, row: await rows.get(name, index) })
+    const writes = await this.#writesFor(due)
     list.texts = end
     return writes
-  }
-
-  /** Returns a range of rows. Release 0.4 has left their messages in single records, which this packs. */
-  async #packed(list: string, start: number, end: number): Promise<Found[]> {
-    const found: Found[] = []
-    for (let index = start; index < end; index++)
-      found.push({ list, index, row: await this.scrollback.rows.get(list, index) })
-    const sources = found.flatMap(({ row }) => (row.kind === 'message' ? [row.source] : []))
-    await this.scrollback.messages.pack(sources.filter(({ offset }) => offset === undefined).map(one => one.position))
-    return found
   }
 
   async #writesFor(due: Found[]): Promise<Write[]> {

@@ -1,5 +1,4 @@
 // The messages that this device has sent, which its next ones name, and the deletions that take them off that list.
-import { legacyId } from '../content/legacy.js'
 import { idOf, meaningOf } from '../content/meaning.js'
 import { purgeIn, purgePrefix } from '../content/purge.js'
 import type { Group } from '../mls/engine.js'
@@ -97,9 +96,6 @@ export function noteSent(before: Snapshot, key: string, item: Item): Patch {
   const sent = {
     ...attempt,
     ...shortIdsOf(item, before.info.id),
-    // An admin who has stored it with release 0.2 knows only this id.
-    ...(!item.typed &&
-      !isNeverPlain(before) && { alias: shortId(legacyId(item.sender, item.createdAt, before.info.id)) }),
     expires: expiresAt === undefined ? 0 : Math.floor(Date.parse(expiresAt) / 1000),
   }
   const deletions = deletionsIn(item)

@@ -11,6 +11,7 @@ import { Parts } from '../store/parts.js'
 import type { Records } from '../store/store.js'
 import { toParts, WHOLE_GROUP } from '../state/layout.js'
 import { giveOneKey } from './onekey.js'
+import { convertRatchets } from './ratchets.js'
 import { startDelivery } from './startdelivery.js'
 import { startNotices } from './startnotices.js'
 import { startRosters } from './startrosters.js'
@@ -49,6 +50,7 @@ export async function migrate(
   await records.set('migrated', migrated)
   await records.set('version', STORE_VERSION)
   if (migrated < TRANSACTIONS) await giveOneKey(records)
+  if (migrated > 1) await convertRatchets(records)
   for (const [i, migration] of migrations.entries()) {
     if (i + 1 < migrated) continue
     await migration(records, did, engine)
@@ -56,7 +58,7 @@ export async function migrate(
   }
 }
 
-/** Earlier clients cannot read the ratchets that the engine now writes. It still reads theirs. */
+/** Earlier clients cannot read the ratchets that the engine now writes. */
 function toVersion5(): Promise<void> {
   return Promise.resolve()
 }

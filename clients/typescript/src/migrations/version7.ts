@@ -1,7 +1,9 @@
 // The migration to version 7, in which an action with several steps is one change of the outbox.
 import { randomId } from '../base/bytes.js'
+import type { Missing } from '../state/messagefields.js'
 import { Parts } from '../store/parts.js'
 import type { Records } from '../store/store.js'
+import { UNCONVERTED } from './indexes.js'
 import { conversationsIn } from './onekey.js'
 
 type Stored = Record<string, unknown> & {
@@ -12,6 +14,8 @@ type Stored = Record<string, unknown> & {
     purges?: { did: string; removes: boolean }[]
   }
   members?: string[]
+  missing?: Missing[]
+  holes?: unknown[]
   knownMembers?: { members: { did: string; joinedAt: string }[] }
 }
 
@@ -19,8 +23,17 @@ export async function toVersion7(records: Records): Promise<void> {
   for (const id of await conversationsIn(records)) {
     const parts = new Parts(records, `conversation/${id}`)
     const stored = (await parts.load()) as Stored | undefined
-    if (stored) await parts.save(withPurgesQueued(stored))
+    if (stored) await parts.save(withPurgesQueued(withDroppedGaps(stored)))
   }
+  if ((await conversationsIn(records)).length > 0) await records.set(UNCONVERTED, true)
+}
+
+/** Release 0.4 has kept the last 100 gaps, which have no time. The first of them now includes the dropped ones. */
+function withDroppedGaps(stored: Stored): Stored {
+  const { missing = [], holes = [] } = stored
+  const first = missing.find(gap => !gap.archived)
+  if (first?.at !== 0 || missing.length + holes.length < 100) return stored
+  return { ...stored, missing: missing.with(missing.indexOf(first), { ...first, fromSeq: Math.min(2, first.fromSeq) }) }
 }
 
 /** Earlier releases have ignored the purges that they received, so the device also reads the notices again. */

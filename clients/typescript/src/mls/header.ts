@@ -41,9 +41,7 @@ const PIECED: Partial<Record<number, Pieced>> = {
 
 /** The bit of `Header.asks` that requests the profile. */
 export const ASK_PROFILE = 1
-/**
- * The bit that requests the profile from a member who may change it. The bit with the value 2 is used by release 0.3.
- */
+/** The bit that requests the profile from a member who may change it. The bit with the value 2 is reserved. */
 export const ASK_ENDORSEMENT = 4
 
 /** Entries that the server lost when it was restored from a backup. */
@@ -82,7 +80,7 @@ export interface Header {
   joins?: Join[]
   /** The notice of a deletion, with its stamp. */
   stamped?: Uint8Array
-  /** The account that a commit removes on purpose, in UTF-8, or empty. Releases up to 0.4 do not say. */
+  /** The account that a commit removes on purpose, in UTF-8, or empty. */
   removed?: Uint8Array
   /** The author's time and signature, if the message may be shared. */
   proof?: Uint8Array

@@ -32,7 +32,7 @@ export interface ArchivedConversation extends Pick<ConversationInfo, 'id' | 'nam
   replacedBy?: string
   /** The encoded profile of a protected conversation. */
   profile?: Uint8Array
-  /** What the archive has of the log, once these messages are stored. Archives of release 0.3 do not say. */
+  /** What the archive has of the log, once these messages are stored. */
   covers?: Covered[]
   /** The messages that the archive lacks, and why. */
   gaps?: Omit<Gap, 'position'>[]

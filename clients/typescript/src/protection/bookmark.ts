@@ -27,7 +27,7 @@ export const hashOfContext = (groupContext: Uint8Array) => toHex(sha256(groupCon
 export interface Vouched {
   grants: Grant[]
   replaces?: string
-  /** Missing in bookmarks of release 0.4. */
+  /** Missing if the signer had no GroupContext that matched its roster. */
   signedIn?: SignedEpoch
 }
 

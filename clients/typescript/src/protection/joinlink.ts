@@ -58,7 +58,7 @@ export interface OpenedRecord extends LinkRecord {
   admins: string[]
 }
 
-/** Appends a signed list of the other admins to a result of signRecord(). Release 0.5 ignores it. */
+/** Appends a signed list of the other admins to a result of signRecord(). */
 export async function withAdmins(engine: Engine, signer: Signer, fixed: Uint8Array, admins: string[]) {
   const listed = concat([fixed, vector(concat(admins.map(did => vector(toUtf8(did)))))])
   const signature = admins.length > 0 && (await engine.sign?.(signer, ADMINS_LABEL, listed))

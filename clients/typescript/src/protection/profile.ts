@@ -61,7 +61,7 @@ export function decodeProfile({ bytes }: EncodedProfile): Profile {
   }
 }
 
-/** Returns what follows the four fields, which release 0.5 ignores. */
+/** Returns what follows the four fields. */
 export function extrasOf({ bytes } = NO_PROFILE): Uint8Array {
   const reader = new Reader(bytes)
   try {

@@ -104,8 +104,6 @@ export interface Item extends StoredMessage {
   firstSent?: number
   /** The conversation's timer when the message was sent, in seconds. */
   keptFor?: number
-  /** Set for a message of send() in a plain conversation, which a device of release 0.2 may have under another id. */
-  plain?: true
   /** Set if it was made from a notice, and so is no entry of the log. */
   fromNotice?: true
   /** For a deletion, its notice. It stays when `data` is erased. */

@@ -143,7 +143,7 @@ export class Records {
 
   /** Reads that wait next to each other run together, up to the lowest `limit` among them. */
   get<T>(key: string, limit = MAX_READ_TOGETHER): Promise<T | undefined> {
-    // A store that was written for release 0.4 expects no more concurrent reads than this.
+    // The manual promises this limit to a store without commit().
     if (!this.store.commit) limit = MAX_READ_TOGETHER
     if (!this.#read || this.#read.keys.length >= Math.min(limit, this.#read.limit)) {
       const keys: string[] = []

@@ -16,7 +16,6 @@ import type { Item } from '../state/snapshot.js'
 import { MAX_LEAD_MS } from '../messages/timers.js'
 import { carryOver, eraseRest, isSameAction, notFound, plan } from './actions.js'
 import { Cursors } from './cursors.js'
-import { hideDisproved } from './disproved.js'
 import type { Bound } from '../messages/blocks.js'
 import { Follower } from '../messages/follower.js'
 import type { Scrollback } from '../messages/scrollback.js'
@@ -48,9 +47,6 @@ export class Timelines {
   readonly cursors: Cursors
   readonly passages: Passages
   readonly #marks = new WeakMap<Scrollback, Marks>()
-  /** The conversations that the app has shown. */
-  readonly #opened = new WeakSet<Scrollback>()
-  readonly #checking = new Set<Scrollback>()
   /** The order of the last timer that the app has set, which may not be in an outbox yet. */
   #lastOrder = 0
 
@@ -196,8 +192,6 @@ export class Timelines {
 
   slice(convoId: string, query: Query): Promise<Slice> {
     const scrollback = this.#scrollback(convoId)
-    this.#opened.add(scrollback)
-    this.#checkMembers(scrollback)
     return this.#show(scrollback, () => new View(scrollback).slice(query))
   }
 
@@ -307,7 +301,6 @@ export class Timelines {
     // An `unsent` read position may have reached the server after all. Send it only if messages are unread there.
     if (progress.reading.unsent && view.unreadCount > 0)
       this.#inBackground(view.id, this.#marksOf(scrollback).mark(progress.reading.seq))
-    if (this.#opened.has(scrollback)) this.#checkMembers(scrollback)
     scrollback.counted = { lastSeq: view.lastSeq, count: view.unreadCount }
     this.follower.wake(scrollback)
   }
@@ -321,19 +314,7 @@ export class Timelines {
 
   /** Like observe, when the server has the expected count. The count is kept for held and imported messages. */
   noteUnchanged({ convoId, lastSeq, unreadCount = 0 }: KnownConvo): void {
-    const scrollback = this.#scrollback(convoId)
-    if (this.#opened.has(scrollback)) this.#checkMembers(scrollback)
-    scrollback.counted = { lastSeq, count: unreadCount }
-  }
-
-  #checkMembers(scrollback: Scrollback): void {
-    if (scrollback.rows.progress.membersChecked || !this.context.online || this.#checking.has(scrollback)) return
-    this.#checking.add(scrollback)
-    const checked = hideDisproved(this.context.api, this.follower, scrollback)
-    this.#inBackground(
-      scrollback.id,
-      checked.finally(() => this.#checking.delete(scrollback)),
-    )
+    this.#scrollback(convoId).counted = { lastSeq, count: unreadCount }
   }
 
   /** Like Follower.read, but first gives the server a moment to say whether a message has really disappeared. */

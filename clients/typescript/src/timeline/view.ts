@@ -371,7 +371,6 @@ async function* walk(
     for await (const { index, row } of rowsOf(owner, list, begin, from)) {
       if (index < from || index >= to) break
       if (row.kind === 'message' && owner.isOverdue(row)) continue
-      if (row.kind === 'missing' && owner.rows.progress.computedGaps?.includes(row.id)) continue
       const place: Place = { convoId: owner.id, generation: owner.rows.generation, list, index }
       yield { place, owner, rank, row }
     }

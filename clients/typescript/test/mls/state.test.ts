@@ -6,6 +6,7 @@ import * as mls from 'ts-mls'
 import { expandWithLabel } from 'ts-mls/crypto/kdf.js'
 import { createSecretTree, ratchetUntil } from 'ts-mls/secretTree.js'
 import { toUtf8 } from '../../src/base/bytes.js'
+import { withCurrentRatchets } from '../../src/migrations/ratchets.js'
 import { stepLimit } from '../../src/mls/tsmls/application.js'
 import { createSetup } from '../../src/mls/tsmls/config.js'
 import { createGroup, decodeAs, engine, newSigner, next, stateOf, suite } from './support.js'
@@ -115,7 +116,12 @@ test('a group that release 0.5 has stored in several parts goes on, without its 
     used: Uint8Array
     later: Uint8Array[]
   }
-  const reader = engine.decodeParts(parts)
+  const stored = withCurrentRatchets(
+    Object.fromEntries(Object.entries(parts).map(([name, part]) => [`g.${name}`, part])),
+  )
+  const reader = engine.decodeParts(
+    Object.fromEntries(Object.entries(stored).map(([name, part]) => [name.slice(2), part as Uint8Array])),
+  )
   await assert.rejects(reader.process(used), /already been used/)
   for (const message of later) await next(reader, message)
 })

@@ -69,22 +69,28 @@ export class Ratchets {
   static fromState({ ratchetTree, secretTree }: mls.GroupState): Ratchets {
     const width = (ratchetTree.length + 1) / 2
     const { rootSecret } = secretTree as { rootSecret?: Uint8Array }
-    const ofLeaf = (ratchets: mls.SecretTree[number], node: number) => [
-      { ...ratchets.handshake, kind: HANDSHAKE, node },
-      { ...ratchets.application, kind: APPLICATION, node },
-    ]
-    return new Ratchets(width).#with(
-      rootSecret
-        ? [{ kind: SUBTREE, node: width - 1, generation: 0, secret: rootSecret }]
-        : secretTree.flatMap((ratchets, node) => (node % 2 === 0 ? ofLeaf(ratchets, node) : [])),
+    if (rootSecret)
+      return new Ratchets(width).#with([{ kind: SUBTREE, node: width - 1, generation: 0, secret: rootSecret }])
+    const leaves = secretTree.filter((_, node) => node % 2 === 0)
+    return Ratchets.fromLeaves(
+      leaves.map(leaf => leaf.handshake),
+      leaves.map(leaf => leaf.application),
     )
+  }
+
+  /** Takes both ratchets of every leaf. */
+  static fromLeaves(handshakes: Ratchet[], applications: Ratchet[]): Ratchets {
+    const ofKind = (kind: number) => (ratchet: Ratchet, leaf: number) => ({ ...ratchet, kind, node: 2 * leaf })
+    const secrets = [...handshakes.map(ofKind(HANDSHAKE)), ...applications.map(ofKind(APPLICATION))]
+    return new Ratchets(handshakes.length).#with(secrets)
   }
 
   /** Picks the parts of a tree with `width` leaves from `stored`. */
   static fromParts(width: number, stored: Parts): Ratchets {
-    const ratchets = stored.h
-      ? new Ratchets(width).#with(readReleased(stored))
-      : new Ratchets(width, Object.fromEntries(Object.entries(stored).filter(([name]) => /^[rs]\d+$/.test(name))))
+    const ratchets = new Ratchets(
+      width,
+      Object.fromEntries(Object.entries(stored).filter(([name]) => /^[rs]\d+$/.test(name))),
+    )
     const count = ratchets.#all.reduce((sum, { kind, node }) => sum + (kind === SUBTREE ? 2 * leavesUnder(node) : 1), 0)
     if (count !== 2 * width)
       throw new CatbirdError('StoreFailed', 'a part of the stored MLS state is missing or invalid')
@@ -174,21 +180,4 @@ function decodePart(part?: Uint8Array): Secret[] {
     secrets.push({ kind: view.getUint8(at), node: view.getUint32(at + 1), generation: view.getUint32(at + 5), secret })
   }
   return secrets
-}
-
-/** Up to release 0.5, the part h had every leaf's handshake ratchet, and a0 to a63 had the application ratchets. */
-function readReleased(stored: Parts): Secret[] {
-  const size = 4 + SECRET_BYTES
-  function read(kind: number, names: string[]) {
-    const bytes = concat(names.map(name => stored[name] ?? []))
-    const view = new DataView(bytes.buffer, bytes.byteOffset)
-    return Array.from({ length: Math.floor(bytes.length / size) }, (_, leaf) => ({
-      kind,
-      node: 2 * leaf,
-      generation: view.getUint32(leaf * size),
-      secret: bytes.subarray(leaf * size + 4, (leaf + 1) * size),
-    }))
-  }
-  const numbered = Array.from({ length: 64 }, (_, i) => `a${String(i)}`)
-  return [...read(HANDSHAKE, ['h']), ...read(APPLICATION, numbered)]
 }

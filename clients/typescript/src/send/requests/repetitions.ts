@@ -75,8 +75,7 @@ export class RepetitionRequests {
     const { kind, expiresAt, files } = meaningOf(item, 0)
     const expiresIn = expiresAt === undefined ? undefined : Math.ceil((Date.parse(expiresAt) - state.now()) / 1000)
     const sentAt = item.firstSent ?? Date.parse(item.createdAt)
-    // New devices of release 0.3 drop a copy that has `firstSent`, so only a disappearing message includes that field.
-    const id = encodeMessageId(item.id ?? change.key, expiresIn === undefined ? undefined : sentAt, sentAt)
+    const id = encodeMessageId(item.id ?? change.key, sentAt, sentAt)
     const attachments = kind === 'edit' ? [] : [...new Set(uploadsIn(files, state.id).map(file => file.id))]
     const silent = kind !== 'message' || standIn !== undefined || !isDirect(state.current)
     await encryption.encrypt(group, change, data, typed && { attachments, silent, expiresIn }, expiresIn, {

@@ -1,13 +1,16 @@
 // Hides the false departures that release 0.4 has stored. It compared the group with a stale list, and then showed a
 // new member as added, gone and added again. The last of these is false if no commit has made that addition.
+import type { Context } from '../account/context.js'
 import type { Api } from '../api/api.js'
 import { toHex, toUtf8 } from '../base/bytes.js'
+import { ignore } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
 import { minus } from '../protection/extension.js'
 import { accountsIn } from '../state/turnover.js'
 import type { Follower } from '../messages/follower.js'
 import { BATCH, type Scrollback } from '../messages/scrollback.js'
 import { MAIN, type Found, type MemberRow } from '../messages/rows.js'
+import type { OldProgress } from './indexes.js'
 
 const MAX_COMMITS = 2000
 /** A row has the device's estimate of the server's time. */
@@ -30,8 +33,15 @@ export function disprovedAmong<R extends { row: MemberRow }>(rows: R[], addition
   })
 }
 
-/** Checks an index of release 0.4 once. It does nothing until the index has all the members of the group. */
-export async function hideDisproved(api: Api, follower: Follower, scrollback: Scrollback): Promise<void> {
+/** Checks each index of release 0.4 once. It needs the server, so it runs after each listing of the conversations. */
+export async function hideFalseDepartures({ api }: Context, follower: Follower): Promise<void> {
+  for (const scrollback of follower.scrollbacks.values())
+    if ((scrollback.rows.progress as OldProgress).doubtsDepartures)
+      await hideDisproved(api, follower, scrollback).catch(ignore('NotMember', 'ConvoNotFound', 'ConvoReplaced'))
+}
+
+/** It does nothing until the index has all the members of the group. */
+async function hideDisproved(api: Api, follower: Follower, scrollback: Scrollback): Promise<void> {
   const { rows, did: self } = scrollback
   const { generation, progress } = rows
   const { group, departed = [] } = scrollback.snapshot
@@ -53,7 +63,7 @@ export async function hideDisproved(api: Api, follower: Follower, scrollback: Sc
     if (additions && rows.generation === generation)
       for (const found of disprovedAmong(changes, additions))
         rows.put({ ...found, row: { ...found.row, closed: true } })
-    progress.membersChecked = true
+    delete (progress as OldProgress).doubtsDepartures
     scrollback.touch()
   }
   await follower.read(scrollback, hide, 1)
