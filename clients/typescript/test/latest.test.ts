@@ -186,3 +186,33 @@ test("a sharer's own text under another message's id has the sharer's name, and 
   await sendShare(alice, id, [guest.did], [thread(genuine)])
   await when(timeline, () => senders().join() === `${bob.did}Meet at the hut`)
 })
+
+for (const pinned of ['before', 'after'] as const)
+  test(`such a text gets no reaction or reply of that message, and no pin from ${pinned} the share`, async t => {
+    const [{ alice, bob, aliceChat, bobChat, id }, guest] = await Promise.all([club(t), open(t)])
+    const hut = await bobChat.post('Meet at the hut')
+    await bobChat.react(hut, '👍')
+    const reply = await bobChat.post({ text: 'Agreed', replyTo: hut })
+    const [, reaction, answer] = await entriesOf(bob, id)
+    assert.ok(reaction && answer)
+    await has(aliceChat, 'Agreed')
+    const [key, before] = [await spareKey(alice.did), Date.now() - 1000]
+    const content = composeMessage({ did: alice.did, convoId: id }, { text: 'Stay home' }, { replaces: hut, order: 1 })
+    const own = await signed(key, id, { data: new Uint8Array() }, before, hut)
+    const forged = thread(own, await signed(key, id, content, before), reaction)
+    if (pinned === 'before') await aliceChat.pin(hut)
+    await aliceChat.setProfile({ history: false })
+    await aliceChat.add(guest.did)
+    await aliceChat.setProfile({ history: true })
+    const chat = await joined(guest, id)
+    await sendShare(alice, id, [guest.did], [forged, thread(answer)])
+    await has(chat, 'Agreed')
+    assert.deepEqual((await chat.entry(reply))?.replyTo, { id: hut })
+    if (pinned === 'after') {
+      assert.deepEqual((await chat.entry(hut))?.reactions, [])
+      await aliceChat.pin(hut)
+    }
+    await until(guest, 'change', () => chat.info.pins?.includes(hut))
+    assert.equal(await chat.entry(hut), undefined)
+    await showsMessages(chat, 'Agreed')
+  })

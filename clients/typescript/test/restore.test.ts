@@ -151,7 +151,41 @@ async function importLostLog(t: TestContext, steps: Steps, lost: number, order: 
   }
 }
 
+/** Like importLostLog, for a device that has its keys, but is away until the entries have expired. */
+async function importOverExpired(t: TestContext, steps: Steps, order: 'before reading' | 'after reading') {
+  const store = copyableStore()
+  const { alice, bob, aliceChat, bobChat, id } = await pair(t, { store })
+  const carol = await open(t)
+  await aliceChat.add(carol.did)
+  await (await joined(carol, id)).send('hello')
+  await texts(aliceChat, 'hello')
+  const options = { ...alice.options, store: store.copy() }
+  await carol.close()
+  await steps.backup()
+  await sendAll(bobChat, 'lost 1', 'lost 2', 'lost 3', 'lost 4')
+  await texts(aliceChat, 'lost 4')
+  const importInto = await backUp(alice)
+  await Promise.all([alice.close(), bob.close()])
+  await steps.restore()
+  const carolChat = await reopen(t, carol, id)
+  await sendAll(carolChat, 'one', 'two')
+  await cluster.expire(id, 1000)
+  await carolChat.send('three')
+  if (order === 'before reading') {
+    const offline = await open(t, { ...options, fetch: () => Promise.reject(new TypeError('offline')) })
+    await importInto(offline)
+    await offline.close()
+  }
+  const device = await open(t, options)
+  await texts(device.conversation(id), 'three')
+  if (order === 'after reading') await importInto(device)
+  const sizes = device.conversation(id).info.gaps.map(({ reason, fromSeq, toSeq }) => [reason, toSeq - fromSeq + 1])
+  assert.deepEqual(sizes, [['expired', 2]])
+}
+
 const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>> = {
+  'an archive of the lost log hides no later expiry': (t, steps) => importOverExpired(t, steps, 'before reading'),
+  'an archive of the lost log closes no expired gap': (t, steps) => importOverExpired(t, steps, 'after reading'),
   'an archive of the lost log hides no later gap': (t, steps) => importLostLog(t, steps, 8, 'before reading'),
   'an archive of the lost log shortens no later gap': (t, steps) => importLostLog(t, steps, 2, 'before reading'),
   'an archive of the lost log closes no gap of the restored one': (t, steps) =>
@@ -186,8 +220,11 @@ const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>>
     assert.equal(hasEverStored('code 4711'), false)
   },
 
-  async 'a queued message that was read before it was lost keeps its id, and gets its edit'(t, { backup, restore }) {
-    const { bob, aliceChat, id } = await pair(t)
+  async 'a queued message that was read before it was lost is sent only with its edit, and shows once'(
+    t,
+    { backup, restore },
+  ) {
+    const [{ bob, aliceChat, id }, { guest, hasEverStored }] = await Promise.all([pair(t), openGuest(t)])
     await aliceChat.send('kept')
     await assertTexts(bob.conversation(id), 'kept')
     await backup()
@@ -198,9 +235,13 @@ const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>>
     await new Promise<void>(onStored => void chat.edit(target, 'typo', { onStored }).catch(() => undefined))
     await offline.close()
     await restore()
-    await aliceChat.updateKeys()
-    await (await reopen(t, bob, id)).post('back')
-    await showsMessages(aliceChat, 'kept', 'typo (edited)', 'back')
+    await aliceChat.add(guest.did)
+    const bobChat = await reopen(t, bob, id)
+    await bobChat.post('back')
+    await showsMessages(await joined(guest, id), 'typo (edited)', 'back')
+    assert.equal(hasEverStored('tpyo'), false)
+    await showsMessages(aliceChat, 'kept', '(deleted)', 'typo (edited)', 'back')
+    await showsMessages(bobChat, 'kept', 'typo (edited)', 'back')
   },
 
   async 'a report proves a lost message by its repetition'(t, { backup, restore }) {

@@ -147,11 +147,17 @@ export class Conversation {
     const id = checkChangeId(options.id ?? randomId())
     if (this.#isReadOnly) await this.#refuseUnlessRepeated(id)
     const named = options.id !== undefined
-    const compose = (known: Attachment[]) => composeMessage({ did, convoId: this.id }, { ...rest, files: known })
+    const compose = (known: Attachment[], quoted?: MessageEntry) =>
+      composeMessage({ did, convoId: this.id }, { ...rest, files: known, repliesTo: quoted?.sender })
     const reserved: FileRef[] = []
-    const message = files.every(file => 'url' in file && !('data' in file))
-      ? compose(files as Attachment[])
-      : gateway.lifetime.saving(stage(gateway, this.id, files, reserved).then(compose))
+    const staged = files.every(file => 'url' in file && !('data' in file))
+      ? (files as Attachment[])
+      : stage(gateway, this.id, files, reserved)
+    const quoted = rest.replyTo === undefined ? undefined : this.entry(rest.replyTo)
+    const message =
+      Array.isArray(staged) && !quoted
+        ? compose(staged)
+        : gateway.lifetime.saving(Promise.all([staged, quoted]).then(known => compose(...known)))
     try {
       return await this.#write(id, options, () =>
         this.#order.run(message, composed => call('post', this.id, id, composed, named, supersedes)),

@@ -10,6 +10,7 @@ export function toMessage(item: Item, convoId: string, index: number, edit?: Mea
     text,
     order: _order,
     targetSent: _sent,
+    targetAuthor: _author,
     reactedTo: _to,
     undoes: _mark,
     ...typed

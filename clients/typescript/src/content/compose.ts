@@ -20,6 +20,7 @@ import {
   textPart,
   withOrder,
   withSetting,
+  withTargetAuthor,
   type Content,
   type Part,
 } from './mimi.js'
@@ -131,10 +132,10 @@ export function compose(author: Author, fields: Partial<Content> & { part: Part 
   return { data, typed: isSilent ? { silent: true, ...typed } : typed }
 }
 
-/** With `edit`, it replaces that message. */
+/** With `edit`, it replaces that message. `repliesTo` is the author of `replyTo`. */
 export function composeMessage(
   author: Author,
-  draft: Draft<Attachment>,
+  draft: Draft<Attachment> & { repliesTo?: string },
   edit?: { replaces: string; order: number; sent?: number },
 ): Composed {
   const { text = '', files = [], replyTo, expiresIn, custom, mentions = [] } = draft
@@ -154,7 +155,10 @@ export function composeMessage(
     ...(mentions.length > 0 && { notify: mentions }),
   }
   const stated = edit ? withOrder(edit.order, edit.sent) : draft.forwarded ? asForwarded() : undefined
-  const fields = { replaces: edit?.replaces, extensions: withMentions(mentions, withAppearances(files, stated)) }
+  const fields = {
+    replaces: edit?.replaces,
+    extensions: withMentions(mentions, withAppearances(files, withTargetAuthor(draft.repliesTo, stated))),
+  }
   return compose(author, { ...fields, part, inReplyTo: replyTo }, { ...typed, expiresIn })
 }
 

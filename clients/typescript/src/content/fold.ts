@@ -1,6 +1,7 @@
 // Applies edits, deletions, reactions and receipts to the message that they name. The functions are pure.
 // Rows say where content is stored and hold none themselves, except for the emoji of reactions.
 import { isChoice } from './emoji.js'
+import { authorMark } from './mimi.js'
 import { byArrival, inOrder, type Logged } from './order.js'
 
 /** This many edits and the first version of a message fit into one call of deleteMessages. */
@@ -28,6 +29,7 @@ export interface Reference {
   source: Source
   byAdmin?: boolean
   emoji?: string
+  targetAuthor?: string
   /** Set for an edit whose content was erased, because it was not meant for this device. It outdates a share. */
   discarded?: true
 }
@@ -42,6 +44,8 @@ export interface MessageRow {
   source: Source
   replyTo?: string
   expiresAt?: number
+  /** Set if only its sender's word shows that the id is this message's. See isMeant(). */
+  standIn?: true
   /** Whether it was unread when it arrived. */
   unread?: boolean
   /** The later versions, oldest first. */
@@ -91,6 +95,10 @@ const hasContent = ({ kind }: Reference) => kind === 'edit' || kind === 'reactio
 
 export const mayDelete = (deletion: Deleter, author: string) => deletion.sender === author || deletion.byAdmin === true
 
+/** The edit that stands in for a first version can claim any id, so it gets nothing that names another author. */
+export const isMeant = ({ standIn, sender }: MessageRow, targetAuthor?: string) =>
+  !standIn || targetAuthor === undefined || targetAuthor === authorMark(sender)
+
 /** Returns the same row if nothing changes, so a reference can be applied again after a crash. */
 export function fold(row: MessageRow, reference: Reference, self?: string): Folded<MessageRow> {
   if (row.erased) return { row, erase: hasContent(reference) ? [reference.source] : [] }
@@ -105,11 +113,13 @@ export function fold(row: MessageRow, reference: Reference, self?: string): Fold
       if (!reference.byAdmin || row.closings?.some(({ sender }) => sender === reference.sender)) return unchanged
       return { row: { ...row, closings: [...(row.closings ?? []), reference] }, erase: [] }
     case 'reaction': {
+      const { targetAuthor, ...reaction } = reference
+      if (!isMeant(row, targetAuthor)) return unchanged
       const { reactions = [] } = row
       const earlier = reactions.filter(other => other.sender === reference.sender)
       if (earlier.length >= MAX_REACTIONS_PER_SENDER || earlier.some(other => other.id === reference.id))
         return unchanged
-      return { row: { ...row, reactions: [...reactions, reference] }, erase: [] }
+      return { row: { ...row, reactions: [...reactions, reaction] }, erase: [] }
     }
     case 'withdrawal': {
       const { id, sender, source } = reference

@@ -16,6 +16,7 @@ import {
   orderOf,
   receiptIn,
   roomUri,
+  targetAuthorOf,
   targetSentOf,
   textOf,
   timerOf,
@@ -34,6 +35,8 @@ export interface Meaning extends Typed {
   order?: number
   /** For an edit, when its message was sent, if its sender has stated that. */
   targetSent?: number
+  /** For a reply or a reaction, the authorMark() of its message's author, if its sender has stated that. */
+  targetAuthor?: string
   /** For the deletion of a reaction, the message that had it. */
   reactedTo?: string
   /** For the deletion of a reaction, the result of markOf() for its emoji. */
@@ -96,10 +99,10 @@ export function meaningOf(raw: Omit<Raw, 'sender'>, maxBytes = Infinity): Meanin
   try {
     const content = contentOf(data)
     const meaning = classify(content)
+    const stated = { ...targetAuthorOf(content), ...expiryOf(raw, content) }
     // The edit is stored too, and has the text.
-    if (raw.standIn)
-      return { kind: 'message', text: '', files: meaning.files, replyTo: content.inReplyTo, ...expiryOf(raw, content) }
-    return { ...meaning, ...expiryOf(raw, content) }
+    if (raw.standIn) return { kind: 'message', text: '', files: meaning.files, replyTo: content.inReplyTo, ...stated }
+    return { ...meaning, ...stated }
   } catch {
     return { kind: 'unknown', text: '', files: [], ...expiryOf(raw) }
   }

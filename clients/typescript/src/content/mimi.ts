@@ -69,6 +69,7 @@ const TIMER_EXTENSION = 'blue.catbird.timer'
 const FORWARDED_EXTENSION = 'blue.catbird.forwarded'
 const DRAFT_EXTENSION = 'blue.catbird.draft'
 const UNDOES_EXTENSION = 'blue.catbird.undoes'
+const AUTHOR_EXTENSION = 'blue.catbird.author'
 export const CHOOSE_ONE = 0
 const STATUS_READ = 2
 const TEXT_TYPE = 'text/plain;charset=utf-8'
@@ -290,6 +291,17 @@ export function withOrder(order: number, sent?: number): Content['extensions'] {
 export const withUndone = (order: number, mark: number) => withOrder(order).set(UNDOES_EXTENSION, mark)
 
 export const withSetting = (order: number, seconds: number) => withOrder(order).set(TIMER_EXTENSION, seconds)
+
+/** Returns what stands for the author of the message that a reply, a reaction or a pin names. */
+export const authorMark = (did: string) => toHex(sha256(toUtf8(did)).subarray(0, 16))
+
+export const withTargetAuthor = (did: string | undefined, extensions: Content['extensions'] = new Map()) =>
+  did === undefined ? extensions : extensions.set(AUTHOR_EXTENSION, fromHex(authorMark(did)))
+
+export function targetAuthorOf({ extensions }: Content): { targetAuthor?: string } {
+  const value = extensions.get(AUTHOR_EXTENSION)
+  return value instanceof Uint8Array ? { targetAuthor: toHex(value.subarray(0, 16)) } : {}
+}
 
 export const asForwarded = (): Content['extensions'] => new Map([[FORWARDED_EXTENSION, 1]])
 

@@ -45,12 +45,24 @@ export function forgetCoverage(snapshot: Snapshot, fromSeq: number): Patch {
   ]
 }
 
-/** Forgets the coverage from this entry on if an older archive has its seq. A restore has then lost the archive's entries. */
-export const checkCoverage = ({ seq, createdAt }: Mark): Patch =>
+/** Returns the gap of the entries that have expired just before `seq`. */
+const expiredBefore = ({ missing }: Snapshot, seq: number) =>
+  missing?.slice(-1).find(gap => gap.reason === 'expired' && !gap.archived && gap.toSeq === seq - 1)
+
+/**
+ * Forgets the coverage from this entry on if an older archive has its seq. A restore has then lost the archive's entries.
+ * Expired entries have no time, so the entry also decides for those before it, and their gap keeps its time.
+ */
+export const checkCoverage = ({ seq, createdAt }: Mark): Patch => [
+  lazily(current => {
+    const gap = expiredBefore(current, seq)
+    return gap ? patchMessages({ missing: current.missing?.with(-1, { ...gap, until: createdAt }) }) : []
+  }),
   lazily(current => {
     const isLost = ({ toSeq, until = createdAt }: Covered) => toSeq >= seq && Date.parse(until) < Date.parse(createdAt)
-    return current.imported?.some(isLost) ? forgetCoverage(current, seq) : []
-  })
+    return current.imported?.some(isLost) ? forgetCoverage(current, expiredBefore(current, seq)?.fromSeq ?? seq) : []
+  }),
+]
 
 /** Returns the patch for an archive whose messages are stored. */
 export function noteImported(snapshot: Snapshot, covers: Covered[], lacked: Omit<Gap, 'position'>[]): Patch {

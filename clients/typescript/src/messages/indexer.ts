@@ -107,7 +107,9 @@ export function referenceOf(fact: Fact, source: Source): Reference | undefined {
   if (kind === 'message' || kind === 'unknown' || kind === 'timer') return undefined
   const reference = { kind, id, sender, source: order === undefined ? source : { ...source, signed: { order, id } } }
   if (kind !== 'reaction') return kind === 'receipt' ? reference : { ...reference, byAdmin }
-  return text !== '' && text.length <= MAX_EMOJI_LENGTH ? { ...reference, emoji: text } : undefined
+  return text !== '' && text.length <= MAX_EMOJI_LENGTH
+    ? { ...reference, emoji: text, targetAuthor: fact.targetAuthor }
+    : undefined
 }
 
 export const withdrawalOf = ({ target = '', sender }: Fact, source: Source): Reference => ({
@@ -125,7 +127,7 @@ export async function add(
 ): Promise<void> {
   // If the index erased the message, it already has the row. Otherwise the message was erased before it was stored.
   if (fact.erased) return
-  const { id, sender, kind, target } = fact
+  const { id, sender, kind, target, replyTo, standIn } = fact
   const source = { seq: fact.seq, at: fact.createdAt, ...place }
   const expiresAt = fact.expiresAt === undefined ? undefined : Date.parse(fact.expiresAt)
   const found = await findKnown(scrollback, fact, place)
@@ -135,14 +137,14 @@ export async function add(
     scrollback.erase([source], known.row.erased)
     return
   }
-  if (fact.standIn && known && 'sender' in known.row && known.row.sender !== sender) {
+  if (standIn && known && 'sender' in known.row && known.row.sender !== sender) {
     scrollback.erase([source], 'cleared')
     return
   }
   if (kind === 'message' || kind === 'unknown') {
     await holdFiles(scrollback, fact.uploads, place)
     if (isNew)
-      await appendMessage(scrollback, fact, { kind: 'message', id, sender, source, replyTo: fact.replyTo, expiresAt })
+      await appendMessage(scrollback, fact, { kind: 'message', id, sender, source, replyTo, expiresAt, standIn })
     else if (await differs(scrollback, known, fact, place))
       await apply(scrollback, known, { kind: 'edit', id, sender, source })
     else addRepetition(scrollback, known, source)
@@ -185,9 +187,10 @@ async function addDeleted(scrollback: Scrollback, { deletes, target: id, sender:
 }
 
 /** Hides a row, and returns what else has its id. */
-function displace(scrollback: Scrollback, found: Found, id: string): Promise<Found | undefined> {
+export function displace(scrollback: Scrollback, found: Found, id: string): Promise<Found | undefined> {
   if (found.row.kind === 'message') {
     const { row, erase: sources } = erase(found.row, 'expired')
+    leave(scrollback.rows.progress.reading, found)
     scrollback.erase(sources, 'cleared')
     scrollback.rows.rename({ ...found, row: { ...row, id: `displaced/${id}` } })
   }
@@ -306,6 +309,7 @@ async function appendMessage(scrollback: Scrollback, fact: Fact, row: MessageRow
   const { progress } = scrollback.rows
   const time = Date.parse(fact.createdAt)
   progress.activeAt = Math.max(progress.activeAt, time)
+  if (row.standIn) progress.pinsChecked = undefined
   if (row.source.offset === undefined) {
     const unread = arrive(progress.reading, { own: fact.sender === scrollback.did, ...fact })
     if (unread && fact.firstSent === undefined && fact.mentions?.includes(scrollback.did))

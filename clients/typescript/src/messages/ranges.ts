@@ -36,8 +36,9 @@ function reach({ toSeq, until }: Covered, gap: Gap): number {
   if (gap.until === undefined || until === undefined) return toSeq
   const isOlder = Date.parse(until) < Date.parse(gap.until)
   if (gap.reason === 'newDevice') return isOlder ? Math.min(toSeq, gap.toSeq - 1) : Infinity
-  // A range that is older than an entry, but has its seq, is from a log that a restore has lost.
-  return isOlder && toSeq >= gap.toSeq ? -1 : toSeq
+  // A range that is older than an entry, but has its seq, is from a log that a restore has lost. The time of an
+  // expired gap is that of the entry after it.
+  return isOlder && toSeq >= gap.toSeq + Number(gap.reason === 'expired') ? -1 : toSeq
 }
 
 /** Returns what merged ranges leave of a gap: nothing, or the gap without its filled ends. */

@@ -17,6 +17,7 @@ import { countImported } from './importedunread.js'
 import { noteUnsentFiles, releaseFiles } from './files.js'
 import { add, expire, factOf, summaryOf, type Fact } from './indexer.js'
 import type { Location, MessagesView } from './messages.js'
+import { checkPinned } from './pins.js'
 import { followPurges, type Purge } from './purges.js'
 import { Rows, type Cache } from './rows.js'
 import { placeStored, rangesOf, type Range, type Run } from './runs.js'
@@ -50,6 +51,8 @@ export interface Progress {
   purges?: Purge[]
   /** The messages on which a later choice of the account may have overruled its reactions. Nothing else lists them. */
   contested?: string[]
+  /** The hash of the profile whose pins were last compared with the rows, so that a start need not do that again. */
+  pinsChecked?: string
   /** Content that is marked as erased in the rows, but that may still be in the store. */
   erasing: { source: Source; why: Erasure }[]
   /** The number of erasures in each block. A backup uses it to find the changed blocks without reading any message. */
@@ -206,6 +209,7 @@ export class Scrollback {
       !haveSameNeighbors(before, snapshot) ||
       snapshot.outbox !== before.outbox ||
       snapshot.failed !== before.failed ||
+      info.pins !== before.info.pins ||
       snapshot.redelivered !== before.redelivered ||
       snapshot.audience !== before.audience ||
       snapshot.away !== before.away ||
@@ -240,6 +244,7 @@ export class Scrollback {
     if (progress.clearing) await this.#clearSome(progress.clearing)
     else if (progress.imports.next < progress.imports.end) await this.#indexImported()
     else if ((await this.#indexStored(snapshot)) && (await this.#expire())) {
+      await checkPinned(this)
       const hasOtherUnsent = this.snapshot.outbox !== snapshot.outbox || this.snapshot.failed !== snapshot.failed
       if (hasOtherUnsent || !this.#hasNotedUnsent) await noteUnsentFiles(this, snapshot)
       this.#hasNotedUnsent = true

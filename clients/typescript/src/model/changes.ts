@@ -7,6 +7,8 @@ export interface ExtrasChange {
   unpin?: string[]
   /** When the pinned messages that disappear do so, in milliseconds. */
   expires?: [id: string, time: number][]
+  /** The authors of pinned messages that the profile has yet to name. */
+  authors?: [id: string, mark: string][]
   /** Set if the device has queued the change by itself. It is dropped if another device has made it first. */
   tidies?: true
   announce?: boolean

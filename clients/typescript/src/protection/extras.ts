@@ -27,15 +27,23 @@ function pinsIn(map: Map<unknown, unknown>): string[] {
   return Array.isArray(pins) ? [...new Set(pins.filter(isId).map(toHex))].slice(-MAX_PINS) : []
 }
 
-/** Returns when each pinned message that disappears does so, for devices that lack the message. */
-export function pinLifetimes(bytes: Uint8Array): Map<string, number> {
-  const pairs = mapIn(bytes).get('expires')
-  const read = (pair: unknown): [string, number][] =>
-    Array.isArray(pair) && pair[0] instanceof Uint8Array && typeof pair[1] === 'number'
-      ? [[toHex(pair[0]), pair[1]]]
-      : []
-  return new Map(Array.isArray(pairs) ? pairs.flatMap(read) : [])
+/** Returns the values that the list `name` has for the present pins. */
+function byPin<T>(map: Map<unknown, unknown>, name: string, read: (value: unknown) => T | false): Map<string, T> {
+  const [pairs, pins] = [map.get(name), pinsIn(map)]
+  const entryOf = (pair: unknown): [string, T][] => {
+    const [id, value] = Array.isArray(pair) && pair[0] instanceof Uint8Array ? [toHex(pair[0]), read(pair[1])] : []
+    return id && value && pins.includes(id) ? [[id, value]] : []
+  }
+  return new Map(Array.isArray(pairs) ? pairs.flatMap(entryOf) : [])
 }
+
+/** Returns when each pinned message that disappears does so, for devices that lack the message. */
+export const pinLifetimes = (bytes: Uint8Array) =>
+  byPin(mapIn(bytes), 'expires', time => typeof time === 'number' && time)
+
+/** Returns the authorMark() of each pinned message, which its id proves only together with its first version. */
+export const pinAuthors = (bytes: Uint8Array) =>
+  byPin(mapIn(bytes), 'authors', mark => mark instanceof Uint8Array && toHex(mark))
 
 /** Returns the map with a number that has no meaning, but changes the profile's hash. */
 export const withNonce = (bytes: Uint8Array, nonce: number) => encodeCbor(mapIn(bytes).set('nonce', nonce))
@@ -49,11 +57,17 @@ export function decodeExtras(bytes: Uint8Array): Pick<ConversationInfo, 'pins' |
 
 /** Returns the encoded map with the change applied. Unknown keys are kept. */
 export function changeExtras(bytes: Uint8Array, change: ExtrasChange): Uint8Array {
-  const { pin, unpin = [], expires = [], announce, history } = change
+  const { pin, unpin = [], expires = [], authors = [], announce, history } = change
   const map = mapIn(bytes)
   const pins = [...new Set(pinsIn(map)).add(pin ?? '')].filter(id => id && !unpin.includes(id)).slice(-MAX_PINS)
   const lifetimes = expires.flatMap(([id, time]) => (pins.includes(id) ? [[fromHex(id), time]] : []))
-  for (const [name, list] of Object.entries({ pins: pins.map(fromHex), expires: lifetimes, nonce: [] })) {
+  const marks = [...pinAuthors(bytes), ...authors].flatMap(pair => (pins.includes(pair[0]) ? [pair.map(fromHex)] : []))
+  for (const [name, list] of Object.entries({
+    pins: pins.map(fromHex),
+    expires: lifetimes,
+    authors: marks,
+    nonce: [],
+  })) {
     if (list.length > 0) map.set(name, list)
     else map.delete(name)
   }

@@ -46,7 +46,10 @@ import * as queue from '../state/queue.js'
 const MAX_JOURNAL = 100
 
 /** The device has processed the log up to this entry. */
-export const readUpTo = ({ seq, createdAt }: Mark) => patchPosition({ seq, anchor: { seq, createdAt } })
+export const readUpTo = ({ seq, createdAt }: Mark): Patch => [
+  patchPosition({ seq, anchor: { seq, createdAt } }),
+  checkCoverage({ seq, createdAt }),
+]
 
 /** Applies single entries of the log. Each one ends up stored, held, or recorded as missing. */
 export class Entries {
@@ -77,7 +80,7 @@ export class Entries {
     const { group, pending } = state.current
     const message = bytesOf(entry.ciphertext)
     const mark = { seq: entry.seq, createdAt: entry.createdAt }
-    const read = [readUpTo(mark), checkCoverage(mark)]
+    const read = readUpTo(mark)
     const header = parseHeader(message)
     await this.erasures.noteRepetition(entry, header)
     if (pending && equal(pending.message, message)) return this.applyOwn(pending, mark, read)

@@ -1,6 +1,7 @@
 import { Deferred, type Lifetime } from '../base/async.js'
 import { equal, randomId, toUtf8 } from '../base/bytes.js'
 import { CatbirdError, fromData, hasCode, toData } from '../base/errors.js'
+import { composeDeletion } from '../content/compose.js'
 import { isClosing } from '../content/kinds.js'
 import { idOf, meaningOf } from '../content/meaning.js'
 import { decodeContent } from '../content/mimi.js'
@@ -177,8 +178,7 @@ export class Outbox {
    */
   async applyEdit({ key }: Queued): Promise<boolean> {
     const message = this.find(key)
-    // Members may have read a lost message, and would show it twice if its id changed.
-    if (message?.kind !== 'send' || message.typed?.silent || message.maybeLost) return false
+    if (message?.kind !== 'send' || message.typed?.silent) return false
     const edit = this.#referencesTo(message).findLast(({ kind }) => kind === 'edit')
     if (!edit || isClosing(meaningOf(this.#raw(message)), edit)) return false
     const isApplied = message.typed
@@ -205,10 +205,15 @@ export class Outbox {
   }
 
   #revise(message: Outgoing, data: Uint8Array): Promise<void> {
-    const { current, self } = this.state
-    const renamer = new Renamer(current, self)
-    const outbox = current.outbox.map(other => (other === message ? renamer.revise(message, data) : other))
-    return this.state.update(renamer.updateAll(outbox, current.outbox.indexOf(message)))
+    const { current, id: convoId, self: did } = this.state
+    const [renamer, at] = [new Renamer(current, did), current.outbox.indexOf(message)]
+    const revised: Queued[] = [renamer.revise(message, data)]
+    if (message.maybeLost && message.typed) {
+      // Members may have read the message before a restore lost it, and would show it beside the one with the new id.
+      const deletion = composeDeletion({ did, convoId }, { replaces: idOf(this.#raw(message), convoId) })
+      revised.unshift({ kind: 'send', id: randomId(), key: randomId(), queuedAt: message.queuedAt, ...deletion })
+    }
+    return this.state.update(renamer.updateAll(current.outbox.toSpliced(at, 1, ...revised), at + revised.length - 1))
   }
 
   /** Rejects the calls that wait, because the conversation is gone. */

@@ -9,7 +9,15 @@ import { nextOrder, sameSource, type MessageRow, type Source } from '../content/
 import type { Step } from '../content/kind.js'
 import { meaningOf } from '../content/meaning.js'
 import { pickContent } from '../content/message.js'
-import { decodeContent, Disposition, textPart, withOrder, withUndone, type Content } from '../content/mimi.js'
+import {
+  decodeContent,
+  Disposition,
+  textPart,
+  withOrder,
+  withTargetAuthor,
+  withUndone,
+  type Content,
+} from '../content/mimi.js'
 import { STAGED_MS } from '../files/files.js'
 import { unsentUrl, uploadOf } from '../files/ref.js'
 import type { LogEntry } from '../model/changes.js'
@@ -78,7 +86,8 @@ export async function plan(
     composeDeletion(author, { replaces, ...fields }, await entriesOf(scrollback, owner, sources))
   const reaction = (emoji: string) => {
     const part = textPart(emoji, Disposition.reaction)
-    return compose(author, { inReplyTo: row.id, part, extensions: withOrder(order) }, { expiresIn })
+    const extensions = withTargetAuthor(row.sender, withOrder(order))
+    return compose(author, { inReplyTo: row.id, part, extensions }, { expiresIn })
   }
   const edit = { replaces: row.id, order, sent: change ? undefined : Date.parse(row.source.at) }
   const isAdmin = [scrollback, owner].every(({ state }) => state.current.info.admins.includes(author.did))
@@ -93,7 +102,7 @@ export async function plan(
       if ((await view.stateOf(message))?.thread.closing) throw isClosed()
       const composed = composeMessage(
         author,
-        { ...before, text, custom, mentions, replyTo: row.replyTo, expiresIn },
+        { ...before, text, custom, mentions, ...(await replyIn(view, row)), expiresIn },
         edit,
       )
       // An edit gets a proof only if its message has one. A newcomer's device keeps an edit with a proof, because it
@@ -139,6 +148,11 @@ export async function plan(
     }
   }
 }
+
+const replyIn = async (view: View, { replyTo }: MessageRow) => ({
+  replyTo,
+  repliesTo: replyTo && (await view.find(replyTo))?.row.sender,
+})
 
 const unshareable = ({ data, typed }: Composed): Composed => ({ data, typed: { ...typed, unshareable: true } })
 
@@ -199,7 +213,7 @@ export async function carryOver(
     ...(edit && { text: edit.text ?? content.text, custom: edit.custom ?? content.custom, forwarded: false }),
     mentions: edit?.mentions ?? content.mentions,
     files,
-    replyTo: row.replyTo,
+    ...(await replyIn(view, row)),
     expiresIn: change?.typed?.expiresIn,
   }
   return composeMessage({ did: scrollback.did, convoId: scrollback.id }, draft)

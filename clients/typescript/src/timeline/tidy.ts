@@ -28,7 +28,8 @@ export function mayBeUntidy(scrollback: Scrollback): boolean {
 
 /**
  * Queues the deletions of the account's reactions that a later choice on another device has overruled. Also queues a
- * change of the profile if that has a pin whose message is gone, or if its hash does not show the group's setting.
+ * change of the profile if that has a pin whose message is gone or whose author it does not name, or if its hash does
+ * not show the group's setting.
  */
 export async function tidy(scrollback: Scrollback, queue: (change: Change) => Promise<unknown>): Promise<void> {
   const { progress } = scrollback.rows
@@ -44,7 +45,7 @@ export async function tidy(scrollback: Scrollback, queue: (change: Change) => Pr
   const [state, { profile, outbox }] = [profileState(scrollback), scrollback.state.current]
   if (!profile || state === undefined || state === checked.get(scrollback)) return
   checked.set(scrollback, state)
-  const isUntidy = hidesSetting(profile) || (await pinsIn(scrollback)).some(pin => pin.isGone)
+  const isUntidy = hidesSetting(profile) || (await pinsIn(scrollback)).some(pin => pin.isGone || pin.author)
   if (isUntidy && !outbox.some(change => change.kind === 'configure' && change.profile?.tidies))
     await queue({ kind: 'configure', id: randomId(), profile: { tidies: true } })
 }

@@ -1,6 +1,15 @@
 // Reads entries from the index, with the changes that are still in the outbox applied.
 import { emojiKey } from '../content/emoji.js'
-import { closingIn, fold, undo, withdraw, type MessageRow, type Reference, type Source } from '../content/fold.js'
+import {
+  closingIn,
+  fold,
+  isMeant,
+  undo,
+  withdraw,
+  type MessageRow,
+  type Reference,
+  type Source,
+} from '../content/fold.js'
 import type { Thread } from '../content/kind.js'
 import { readKind } from '../content/kinds.js'
 import { meaningOf, sentAt, type Meaning } from '../content/meaning.js'
@@ -191,7 +200,9 @@ export class View {
       ...(first?.sharedBy !== undefined && { sharedBy: first.sharedBy, ...(row.leftOut && { leftOut: row.leftOut }) }),
       ...pickContent(content),
       ...(progress && { progress }),
-      ...(row.replyTo !== undefined && { replyTo: await this.#quote(row.replyTo) }),
+      ...(row.replyTo !== undefined && {
+        replyTo: await this.#quote(row.replyTo, first === item ? content : contentIn(first)),
+      }),
       edited: !row.erased && (row.edits?.length ?? 0) > 0,
       deleted: row.erased !== undefined,
       ...(row.deletedByAdmin && { deletedByAdmin: true }),
@@ -253,9 +264,9 @@ export class View {
     return { ...query, from, back: Math.floor(query.count / 2) }
   }
 
-  async #quote(id: string): Promise<MessageEntry['replyTo']> {
+  async #quote(id: string, { targetAuthor }: Meaning): Promise<MessageEntry['replyTo']> {
     const quoted = await this.find(id)
-    if (!quoted) return { id }
+    if (!quoted || !isMeant(quoted.row, targetAuthor)) return { id }
     const { sender, erased } = quoted.row
     if (erased) return { id, sender }
     const { files, ...summary } = summarize(await this.contentOf(quoted))

@@ -14,17 +14,18 @@ import type { Protector } from './protection.js'
 export class ProfileRequests {
   constructor(private readonly parts: Parts & { commits: Commits; protection: Protector }) {}
 
-  /** Each change also drops the pins whose messages are gone, and says when the others expire. */
+  /** Each change also drops the pins whose messages are gone, and says when the others expire and whose they are. */
   async change(group: Group, change: Of<'configure'>, wanted: ProfileChange & ExtrasChange): Promise<void> {
     const { amendments, commits, context, outbox, protection, state } = this.parts
-    const ids = [state.current.info.pins ?? [], wanted.pin ?? []].flat()
+    const ids = [...new Set([state.current.info.pins ?? [], wanted.pin ?? []].flat())]
     const pins =
       (await context.wait(async () => context.messages.index?.read(scrollback => pinsIn(scrollback, ids)))) ?? []
     const gone = pins.flatMap(({ id, isGone }) => (isGone ? id : []))
     const expires = pins.flatMap(({ id, expiresAt }): [string, number][] => (expiresAt ? [[id, expiresAt]] : []))
-    const profile = { ...wanted, unpin: [...gone, ...(wanted.unpin ?? [])], expires }
+    const authors = pins.flatMap(({ id, author }): [string, string][] => (author ? [[id, author]] : []))
+    const profile = { ...wanted, unpin: [...gone, ...(wanted.unpin ?? [])], expires, authors }
     const shown = state.current.profile
-    const isTidy = !shown || this.#wouldErase(profile) || (gone.length === 0 && !hidesSetting(shown))
+    const isTidy = !shown || this.#wouldErase(profile) || (gone.length + authors.length === 0 && !hidesSetting(shown))
     if (wanted.tidies && isTidy) await outbox.finish(change)
     else if (this.#wouldErase(profile)) await this.#awaitProfile(group, change)
     else if ((await commits.clearReaders(group)) && (await protection.isProven(group, 'message')))
