@@ -4,7 +4,7 @@ import { exportHistory, importHistory, newRecoveryCode, type HistoryProgress } f
 import type { Catbird } from '@catbird/client'
 import { secretOf } from '../src/archive/code.js'
 import { Container, HEADER_BYTES, newSalt } from '../src/archive/format.js'
-import { concat } from '../src/archive/streams.js'
+import { concat } from '../src/base/tls.js'
 import { copyableStore, open, pair, reaches } from './support/clients.js'
 import { digestHistory, fillHistory, PAST, shownTexts } from './support/history.js'
 import { LONG, long } from './support/tier.js'

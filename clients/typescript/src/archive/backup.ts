@@ -1,4 +1,5 @@
 // An archive as a file, under a recovery code.
+import { abortable } from '../base/async.js'
 import { readBinary } from '../base/binary.js'
 import { equal } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
@@ -7,7 +8,7 @@ import { secretOf } from './code.js'
 import { Container, HEADER_BYTES, newSalt } from './format.js'
 import { exclusive, Note } from './notes.js'
 import { store, verify, type Archive, type ReadPosition } from './reader.js'
-import { abortable, ByteReader, chunksOf, type Chunks } from './streams.js'
+import { ByteReader, chunksOf, type Chunks } from './streams.js'
 import type { ArchiveSource, ExportOptions, HistoryOptions, HistorySummary } from './types.js'
 import { startWriting, writeNext, type WritePosition } from './writer.js'
 

@@ -1,13 +1,13 @@
 // The kept files in an archive. They follow their messages, one piece in each frame.
 import { toBinary } from '../base/binary.js'
 import { equal } from '../base/bytes.js'
+import { concat } from '../base/tls.js'
 import type { Catbird } from '../client/catbird.js'
 import { meaningOf } from '../content/meaning.js'
 import { countPieces, nameOf, PIECE_BYTES, uploadsIn, type FileRef } from '../files/ref.js'
 import { digest } from '../files/transfer.js'
 import type { Archived } from '../timeline/types.js'
 import type { FileRecord } from './records.js'
-import { concat } from './streams.js'
 
 /** The files that are left of the latest messages, and the piece at which the first of them continues. */
 export interface FilesLeft {

@@ -5,8 +5,9 @@ import { hkdf } from '@noble/hashes/hkdf.js'
 import { sha256 } from '@noble/hashes/sha2.js'
 import { equal, importKey, seal, toUtf8, unseal } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
+import { concat } from '../base/tls.js'
 import { gunzip, gzip, gzipStored } from './gzip.js'
-import { concat, type ByteReader } from './streams.js'
+import { type ByteReader } from './streams.js'
 
 const MAGIC = toUtf8('catbird-history')
 const VERSION = 1

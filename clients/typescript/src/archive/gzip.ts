@@ -1,6 +1,7 @@
 // React Native has no CompressionStream. Other runtimes do this work faster, and off the main thread.
 import { Gunzip, gzipSync } from 'fflate'
-import { chunksOf, concat } from './streams.js'
+import { concat } from '../base/tls.js'
+import { chunksOf } from './streams.js'
 
 /** One byte expands to at most 1,032, so this bounds what a step allocates before the limit is checked. */
 const STEP_BYTES = 16 << 10

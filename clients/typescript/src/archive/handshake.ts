@@ -5,7 +5,7 @@ import { hkdf } from '@noble/hashes/hkdf.js'
 import { sha256 } from '@noble/hashes/sha2.js'
 import { toHex, toUtf8 } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
-import { concat } from './streams.js'
+import { concat } from '../base/tls.js'
 
 const LABEL = 'blue.catbird.mls.history'
 const X25519 = { name: 'X25519' }

@@ -1,9 +1,8 @@
 // Reads the server's mailbox of history requests. Nothing in the mailbox is trusted.
 import type { HistoryRequestView } from '../api/methods.gen.js'
-import { Deferred } from '../base/async.js'
+import { abortable, Deferred } from '../base/async.js'
 import { CatbirdError, toError } from '../base/errors.js'
 import type { Catbird } from '../client/catbird.js'
-import { abortable } from './streams.js'
 
 /** The mailbox is also polled, because the event for a change can be lost. */
 const POLL_MS = 15_000

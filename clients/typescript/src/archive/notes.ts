@@ -1,6 +1,6 @@
 // What transfers and imports remember across restarts, in the device's store.
+import { abortable } from '../base/async.js'
 import type { Catbird } from '../client/catbird.js'
-import { abortable } from './streams.js'
 
 /** A value in the store. */
 export class Note<T> {

@@ -1,31 +1,6 @@
-import { Deferred } from '../base/async.js'
+import { abortable } from '../base/async.js'
 
 export type Chunks = AsyncIterable<Uint8Array>
-
-export function concat(chunks: Uint8Array[]): Uint8Array<ArrayBuffer> {
-  const all = new Uint8Array(chunks.reduce((sum, chunk) => sum + chunk.length, 0))
-  let at = 0
-  for (const chunk of chunks) {
-    all.set(chunk, at)
-    at += chunk.length
-  }
-  return all
-}
-
-/** Settles like `work`, or rejects with the signal's reason as soon as it is aborted. */
-export async function abortable<T>(work: Promise<T>, signal?: AbortSignal): Promise<T> {
-  const aborted = new Deferred<never>()
-  const abort = () => {
-    aborted.reject(signal?.reason)
-  }
-  if (signal?.aborted) abort()
-  signal?.addEventListener('abort', abort)
-  try {
-    return await Promise.race([aborted.promise, work])
-  } finally {
-    signal?.removeEventListener('abort', abort)
-  }
-}
 
 /** Iterates over a stream, which not all browsers can do. It cancels the stream at the end. */
 export async function* chunksOf(stream: ReadableStream<Uint8Array>, signal?: AbortSignal): Chunks {

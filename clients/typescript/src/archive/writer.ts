@@ -1,10 +1,10 @@
 // Turns the history of a device into the frames of an archive.
+import { concat } from '../base/tls.js'
 import type { Catbird } from '../client/catbird.js'
 import type { Archived, ArchivedPage } from '../timeline/types.js'
 import { filesOf, nextPiece, type FilesLeft } from './files.js'
 import type { Container } from './format.js'
 import { toConversation, type ArchiveRecord } from './records.js'
-import { concat } from './streams.js'
 import type { ExportOptions, HistoryOptions } from './types.js'
 
 // A frame ends with the message that reaches one of these limits.

@@ -1,10 +1,8 @@
 // Keeps the id of a device in its store, so that the app has nothing else to keep.
-import { Lifetime, within } from '../base/async.js'
-import { importKey, randomId } from '../base/bytes.js'
-import { toError } from '../base/errors.js'
+import { randomId } from '../base/bytes.js'
 import type { Signer } from '../mls/engine.js'
 import type { Options } from '../model/types.js'
-import { openForDevice, Records, STORE_TIMEOUT_MS, type OpenStore } from '../store/store.js'
+import { openForDevice, type Records, STORE_TIMEOUT_MS, withRecords, type OpenStore } from '../store/store.js'
 
 type StoreOptions = Pick<Options, 'store' | 'storeKey'>
 
@@ -48,18 +46,4 @@ async function readId(records: Records): Promise<string | undefined> {
   const signer = (await records.get<Signer>('device')) ?? (await records.get<Signer>('signer'))
   const isGuard = signer !== undefined && !('signatureKey' in (signer as object))
   return (isGuard ? undefined : signer?.deviceId) ?? records.get<string>('deviceId')
-}
-
-async function withRecords<T>(
-  { storeKey }: StoreOptions,
-  open: () => Promise<OpenStore>,
-  work: (records: Records) => Promise<T>,
-): Promise<T> {
-  try {
-    const key = storeKey instanceof Uint8Array ? await importKey(storeKey) : storeKey
-    const records = new Records(await within(STORE_TIMEOUT_MS, open()), new Lifetime(), key)
-    return await work(records).finally(() => records.close())
-  } catch (error) {
-    throw toError(error, 'StoreFailed')
-  }
 }

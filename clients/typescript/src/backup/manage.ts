@@ -2,7 +2,7 @@
 import type { BackupView } from '../api/methods.gen.js'
 import { secretOf } from '../archive/code.js'
 import { exclusive } from '../archive/notes.js'
-import { abortable } from '../archive/streams.js'
+import { abortable } from '../base/async.js'
 import { equal, randomId } from '../base/bytes.js'
 import { CatbirdError, fromData, hasCode, toData, toError } from '../base/errors.js'
 import type { Catbird } from '../client/catbird.js'

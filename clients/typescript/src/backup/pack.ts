@@ -1,6 +1,6 @@
 // A visit brings news in many conversations, and the browser may end the page soon after it. So the newest parts of
 // the conversations share one upload, a pack.
-import { concat } from '../archive/streams.js'
+import { concat } from '../base/tls.js'
 import type { Part } from './manifest.js'
 import { bytesIn } from './room.js'
 

@@ -27,6 +27,25 @@ export async function within<T>(ms: number, work: Promise<T>, onTimeout: () => T
   }
 }
 
+/** Settles like `work`, or rejects with the signal's reason as soon as it is aborted. */
+export async function abortable<T>(work: Promise<T>, signal?: AbortSignal): Promise<T> {
+  const aborted = new Deferred<never>()
+  const abort = () => aborted.reject(signal?.reason)
+  if (signal?.aborted) abort()
+  signal?.addEventListener('abort', abort)
+  try {
+    return await Promise.race([aborted.promise, work])
+  } finally {
+    signal?.removeEventListener('abort', abort)
+  }
+}
+
+/** Like abortable, but does not start the work if the signal is aborted already. */
+export async function unlessAborted<T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
+  signal?.throwIfAborted()
+  return abortable(work(), signal)
+}
+
 const timedOut = (ms: number) => (): never => {
   throw new Error(`no result after ${ms / 1000} s`)
 }

@@ -1,4 +1,4 @@
-import { equal, fromBase64 } from '../base/bytes.js'
+import { equal, fromBase64Url } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 import type { PushSubscriptionData } from '../model/push.js'
 
@@ -33,7 +33,7 @@ export async function subscribeInBrowser(
 }
 
 async function subscribe(manager: BrowserPushManager, serverKey: string, ended?: string) {
-  const key = Uint8Array.from(fromBase64(serverKey.replaceAll('-', '+').replaceAll('_', '/')))
+  const key = fromBase64Url(serverKey)
   const current = await manager.getSubscription()
   const currentKey = current?.options.applicationServerKey
   if (currentKey && equal(new Uint8Array(currentKey), key) && current.toJSON().endpoint !== ended)

@@ -259,9 +259,7 @@ function ofAccount({ context, actors, directs, people }: Components) {
     createUpload: (input: Input<'createUpload'>) =>
       (input.backupId ? api.background() : api).call('createUpload', input),
     getDownload: (input: Input<'getDownload'>) => api.call('getDownload', input),
-    async deleteUpload(input: Input<'deleteUpload'>) {
-      await api.call('deleteUpload', input)
-    },
+    deleteUpload: (input: Input<'deleteUpload'>) => api.call('deleteUpload', input),
     async retention() {
       await api.session.accessToken()
       return api.session.retention
@@ -276,12 +274,8 @@ function ofAccount({ context, actors, directs, people }: Components) {
       await api.call('createHistoryRequest', input)
     },
     getHistoryRequests: () => api.call('getHistoryRequests', {}),
-    async updateHistoryRequest(input: Input<'updateHistoryRequest'>) {
-      await api.call('updateHistoryRequest', input)
-    },
-    async deleteHistoryRequest(input: Input<'deleteHistoryRequest'>) {
-      await api.call('deleteHistoryRequest', input)
-    },
+    updateHistoryRequest: (input: Input<'updateHistoryRequest'>) => api.call('updateHistoryRequest', input),
+    deleteHistoryRequest: (input: Input<'deleteHistoryRequest'>) => api.call('deleteHistoryRequest', input),
     devices: async () => (await registration.account.listDevices()).map(device => device.deviceId),
     listDevices: () => registration.account.listDevices(),
     async removeDevice(deviceId: string, retire = false) {

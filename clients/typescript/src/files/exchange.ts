@@ -1,6 +1,6 @@
 // Single requests to the signed URL of a file.
 import { readBody } from '../api/http.js'
-import { Deferred } from '../base/async.js'
+import { unlessAborted } from '../base/async.js'
 import { fromUtf8 } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 
@@ -31,21 +31,6 @@ const notFromStore = () => new Error('the response is not from the store for fil
 const textOf = async (response: Response) => fromUtf8(await readBody(response, CHUNK_BYTES))
 
 export const damaged = (reason: string) => new CatbirdError('FileDamaged', `the file ${reason}`)
-
-/** Settles like `work`, or rejects as soon as the signal aborts. */
-export async function unlessAborted<T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
-  signal?.throwIfAborted()
-  const aborted = new Deferred<never>()
-  const abort = () => {
-    aborted.reject(signal?.reason)
-  }
-  signal?.addEventListener('abort', abort)
-  try {
-    return await Promise.race([work(), aborted.promise])
-  } finally {
-    signal?.removeEventListener('abort', abort)
-  }
-}
 
 /** Runs one request. It ends when it makes no progress, even if the app's `fetch` ignores its signal. */
 async function watch<T>(outer: Exchange, patience: number, work: (exchange: Exchange) => Promise<T>): Promise<T> {

@@ -1,11 +1,11 @@
 // Moves bytes to and from the server's store for files. It runs in the device, or in the calling tab.
 import { isWorthRepeating, type Api } from '../api/api.js'
 import type { Input, Output } from '../api/http.js'
-import { backoff, within, type Lifetime } from '../base/async.js'
+import { backoff, unlessAborted, within, type Lifetime } from '../base/async.js'
 import { randomId, toHex } from '../base/bytes.js'
 import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
 import type { Options } from '../model/types.js'
-import { damaged, get, put, StatusError, unlessAborted, type Exchange } from './exchange.js'
+import { damaged, get, put, StatusError, type Exchange } from './exchange.js'
 
 const MAX_ATTEMPTS = 8
 const MAX_PAUSE_MS = 5000

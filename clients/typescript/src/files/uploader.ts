@@ -1,7 +1,7 @@
+import { unlessAborted } from '../base/async.js'
 import { ignore } from '../base/errors.js'
 import { toHex } from '../base/bytes.js'
 import type { DeviceEvent } from '../model/internal.js'
-import { unlessAborted } from './exchange.js'
 import type { KeptFiles } from './kept.js'
 import { countPieces, isUnsent, PIECE_BYTES, type Upload } from './ref.js'
 import { Slots } from './slots.js'

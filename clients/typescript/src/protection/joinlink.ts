@@ -1,7 +1,7 @@
 // The keys and signatures of invitation links, and which requests a device may offer. Pure. See docs/protocol.md.
 import { hkdf } from '@noble/hashes/hkdf.js'
 import { sha256 } from '@noble/hashes/sha2.js'
-import { equal, fromBase64, fromHex, fromUtf8, toUtf8 } from '../base/bytes.js'
+import { equal, fromBase64Url, fromHex, fromUtf8, toUtf8 } from '../base/bytes.js'
 import { concat, Reader, uint64, vector } from '../base/tls.js'
 import type { DeviceKey, Engine, Signer } from '../mls/engine.js'
 
@@ -32,7 +32,7 @@ export async function deriveLinkKey(secret: string) {
     const labeled = concat([vector(toUtf8(`MLS 1.0 ${REQUEST_LABEL}`)), vector(toUtf8(did))]).slice()
     return new Uint8Array(await crypto.subtle.sign('Ed25519', key, labeled))
   }
-  return { linkKey: fromBase64(x.replaceAll('-', '+').replaceAll('_', '/')), signRequest }
+  return { linkKey: fromBase64Url(x), signRequest }
 }
 
 /** Reports whether the holder of a link has named the account. */

@@ -1,7 +1,7 @@
 // The receiver's side of RFC 8291. A browser does this itself, but a native app gets the ciphertext from its relay.
 import { hkdf } from '@noble/hashes/hkdf.js'
 import { sha256 } from '@noble/hashes/sha2.js'
-import { fromBase64, importKey, NONCE_BYTES, toBase64, toUtf8 } from '../base/bytes.js'
+import { fromBase64Url, importKey, NONCE_BYTES, toBase64Url, toUtf8 } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 import { checkPlatform } from '../base/platform.js'
 import { parsePush, type Push } from './payload.js'
@@ -21,20 +21,13 @@ export interface PushReceiver {
   privateKey: string
 }
 
-const encode = (bytes: Uint8Array) => toBase64(bytes).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')
-
-function decode(text: string): Uint8Array<ArrayBuffer> {
-  const standard = text.replaceAll('-', '+').replaceAll('_', '/')
-  return fromBase64(standard.padEnd(4 * Math.ceil(text.length / 4), '=')).slice()
-}
-
 /** Creates the keys for a subscription at a relay. The result can be stored as JSON. */
 export async function newPushReceiver(): Promise<PushReceiver> {
   checkPlatform()
   const pair = await crypto.subtle.generateKey(CURVE, true, ['deriveBits'])
-  const p256dh = encode(new Uint8Array(await crypto.subtle.exportKey('raw', pair.publicKey)))
-  const privateKey = encode(new Uint8Array(await crypto.subtle.exportKey('pkcs8', pair.privateKey)))
-  return { keys: { p256dh, auth: encode(crypto.getRandomValues(new Uint8Array(16))) }, privateKey }
+  const p256dh = toBase64Url(new Uint8Array(await crypto.subtle.exportKey('raw', pair.publicKey)))
+  const privateKey = toBase64Url(new Uint8Array(await crypto.subtle.exportKey('pkcs8', pair.privateKey)))
+  return { keys: { p256dh, auth: toBase64Url(crypto.getRandomValues(new Uint8Array(16))) }, privateKey }
 }
 
 /**
@@ -50,12 +43,12 @@ export async function decryptPush(receiver: PushReceiver, body: Uint8Array | str
 }
 
 async function importReceiver({ keys, privateKey }: PushReceiver) {
-  const imported = await crypto.subtle.importKey('pkcs8', decode(privateKey), CURVE, false, ['deriveBits'])
-  return { privateKey: imported, publicKey: decode(keys.p256dh), auth: decode(keys.auth) }
+  const imported = await crypto.subtle.importKey('pkcs8', fromBase64Url(privateKey), CURVE, false, ['deriveBits'])
+  return { privateKey: imported, publicKey: fromBase64Url(keys.p256dh), auth: fromBase64Url(keys.auth) }
 }
 
 async function decrypt(own: Awaited<ReturnType<typeof importReceiver>>, given: Uint8Array | string) {
-  const body = typeof given === 'string' ? decode(given) : new Uint8Array(given)
+  const body = typeof given === 'string' ? fromBase64Url(given) : new Uint8Array(given)
   const senderKey = body.slice(KEY_AT, RECORD_AT)
   const sender = await crypto.subtle.importKey('raw', senderKey, CURVE, false, [])
   const shared = new Uint8Array(await crypto.subtle.deriveBits({ ...CURVE, public: sender }, own.privateKey, 256))

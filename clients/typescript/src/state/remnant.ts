@@ -35,18 +35,9 @@ export async function writeRemnant(records: Records, snapshot: Snapshot, self: s
   await records.set(await keyOf(info.id), remnant)
 }
 
-export function revive(id: string, remnant: Remnant): Snapshot {
-  const { seq, anchor, usedWelcomes, welcomeEpoch, left, wasProtected, wasReplaced, hadRemovals } = remnant
+export function revive(id: string, { wasProtected, wasReplaced, hadRemovals, ...kept }: Remnant): Snapshot {
   // A successor may have left members out.
   const lacksRemovals = wasReplaced || hadRemovals === true || undefined
-  return {
-    ...emptySnapshot(id),
-    seq,
-    anchor,
-    usedWelcomes,
-    welcomeEpoch,
-    left,
-    wasAccepted: false,
-    ...(wasProtected && { rosterLog: { ...NO_LOG, lacksRemovals } }),
-  }
+  const roster = wasProtected && { rosterLog: { ...NO_LOG, lacksRemovals } }
+  return { ...emptySnapshot(id), ...kept, wasAccepted: false, ...roster }
 }

@@ -1,7 +1,7 @@
 import { decode, encode } from '@msgpack/msgpack'
-import { within, type Lifetime } from '../base/async.js'
-import { seal, unseal, type Key } from '../base/bytes.js'
-import { CatbirdError } from '../base/errors.js'
+import { Lifetime, within } from '../base/async.js'
+import { importKey, seal, unseal, type Key } from '../base/bytes.js'
+import { CatbirdError, toError } from '../base/errors.js'
 import { Serial } from '../base/serial.js'
 import { commitTo, isFasterTogether, replayJournal, withCommit } from './journal.js'
 
@@ -245,5 +245,20 @@ export class Records {
         throw error
       }
     })
+  }
+}
+
+/** Opens a store for one piece of work, without a device. */
+export async function withRecords<T>(
+  { storeKey }: { storeKey?: Key | Uint8Array },
+  open: () => Promise<OpenStore>,
+  work: (records: Records) => Promise<T>,
+): Promise<T> {
+  try {
+    const key = storeKey instanceof Uint8Array ? await importKey(storeKey) : storeKey
+    const records = new Records(await within(STORE_TIMEOUT_MS, open()), new Lifetime(), key)
+    return await work(records).finally(() => records.close())
+  } catch (error) {
+    throw toError(error, 'StoreFailed')
   }
 }

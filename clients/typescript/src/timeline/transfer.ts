@@ -18,39 +18,15 @@ const EXPORT_PAGE = { messages: 500, bytes: 4 << 20 }
 /** Showing or erasing one imported message reads its whole page. */
 const IMPORT_PAGE = { messages: 128, bytes: 128 << 10 }
 
-const archived = ({
-  seq,
-  createdAt,
-  sender,
-  deviceId,
-  data,
-  id,
-  typed,
-  byAdmin,
-  missedBy,
-  stamped,
-  firstSent,
-  keptFor,
-  proof,
-  sharedBy,
-  votesUpTo,
-  standIn,
-  deletes,
-}: Archived): Archived => ({
-  ...{ seq, createdAt, sender, deviceId, data },
-  ...(id !== undefined && { id }),
-  ...(typed && { typed }),
-  ...(byAdmin && { byAdmin }),
-  ...(missedBy && { missedBy }),
-  ...(stamped && { stamped }),
-  ...(firstSent !== undefined && { firstSent }),
-  ...(keptFor !== undefined && { keptFor }),
-  ...(proof && { proof }),
-  ...(sharedBy !== undefined && { sharedBy }),
-  ...(votesUpTo !== undefined && { votesUpTo }),
-  ...(standIn && { standIn }),
-  ...(deletes && { deletes }),
-})
+const OPTIONAL = 'id typed byAdmin missedBy stamped firstSent keptFor proof sharedBy votesUpTo standIn deletes'.split(' ')
+
+/** Leaves out the fields that concern only one device. */
+function archived({ seq, createdAt, sender, deviceId, data, ...rest }: Archived): Archived {
+  const kept = Object.entries<unknown>(rest).filter(
+    ([name, value]) => OPTIONAL.includes(name) && value !== undefined && value !== false,
+  )
+  return { seq, createdAt, sender, deviceId, data, ...Object.fromEntries(kept) }
+}
 
 /**
  * Adds what an import needs of the message that an item refers to, which may be gone by then: its lifetime, or for a

@@ -1,6 +1,5 @@
 // The Web Locks of one simulated browser. Those of Node cannot tell tabs apart.
-import { abortable } from '../../src/archive/streams.js'
-import { Deferred } from '../../src/base/async.js'
+import { abortable, Deferred } from '../../src/base/async.js'
 import { currentClock, type Clock } from './clock.js'
 
 type Lock = { name: string; clientId: string; granted: Deferred; stolen: Deferred<never> }
