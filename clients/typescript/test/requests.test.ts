@@ -112,6 +112,7 @@ test('requests: one request answers the lists of a start until something changes
     return { me, wire }
   }
 
+  await (await start()).me.close() // It stores a session.
   const usual = await start()
   assert.equal(await usual.me.testPush(), 'sent')
   assert.deepEqual(usual.wire.take(), ['getUpdates', 'testPush'])
