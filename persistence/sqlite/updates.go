@@ -3,6 +3,8 @@ package sqlite
 import (
 	"context"
 	"database/sql"
+	"strconv"
+	"strings"
 	"time"
 
 	"catbird/conversation"
@@ -66,6 +68,11 @@ func (s *Store) updatesPage(c *conn, q persistence.UpdatesQuery) (page persisten
 	return page, nil
 }
 
+// updatedEntries does not read a ciphertext that is too large for a page.
+var updatedEntries = strings.Replace(selectWithTombstones, "x'', ciphertext",
+	"x'', iif(length(ciphertext) <= "+strconv.Itoa(persistence.MaxUpdatedCiphertext)+", ciphertext, NULL)", 1) +
+	`AND seq >= ?5 AND seq <= ?2 ORDER BY seq LIMIT ?4`
+
 // addEntries adds a log's entries to page, starting at the seq from.
 func addEntries(c *conn, page *persistence.UpdatesPage, convo string, period persistence.Period, from int64) error {
 	return c.eachRow(func(rows *sql.Rows) error {
@@ -74,5 +81,5 @@ func addEntries(c *conn, page *persistence.UpdatesPage, convo string, period per
 			return errStop
 		}
 		return err
-	}, selectWithTombstones+`AND seq >= ?5 AND seq <= ?2 ORDER BY seq LIMIT ?4`, convo, period.To, micros(time.Now()), conversation.MaxPage, from)
+	}, updatedEntries, convo, period.To, micros(time.Now()), conversation.MaxPage, from)
 }

@@ -14,6 +14,7 @@ var updateTests = []test{
 	{name: "UpdatesAgreeWithTheOtherQueries", run: updatesAgreeWithTheOtherQueries},
 	{name: "UpdatesHaveOnlyReadableEntries", run: updatesHaveOnlyReadableEntries},
 	{name: "UpdatesComeInPages", run: updatesComeInPages},
+	{name: "LargeEntriesDoNotFillAPageOfUpdates", run: largeEntriesDoNotFillAPageOfUpdates},
 }
 
 // updates reads a page with the same position in each of convos.
@@ -117,4 +118,16 @@ func updatesComeInPages(_ *testing.T, f *fixture) {
 	equal(f, fmt.Sprint(seqs(cut.Messages), cut.More, cut.LastSeq), "[1 2] true 4", "the entries before a large one")
 	equal(f, full.More && len(full.Messages) <= fitting && len(full.Messages) >= fitting-3, true, "the page ends at its size")
 	equal(f, fmt.Sprint(seqs(full.Messages)), fmt.Sprint(seqRange(1, int64(len(full.Messages)))), "its entries")
+}
+
+func largeEntriesDoNotFillAPageOfUpdates(_ *testing.T, f *fixture) {
+	alice := f.did("alice")
+	convos := []string{f.convo(alice), f.convo(alice), f.convo(alice)}
+	for _, convo := range convos {
+		f.executeDirect(convo, alice, send(0, "known"))
+		f.executeDirect(convo, alice, send(0, strings.Repeat("x", persistence.MaxUpdatedBytes)))
+	}
+	page := f.updates(persistence.UpdatesQuery{Caller: alice, Limit: 10}, 1, convos...)
+	equal(f, len(page.Convos), len(convos), "the conversations")
+	equal(f, page.Cursor, "", "the cursor")
 }
