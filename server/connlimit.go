@@ -34,6 +34,7 @@ func (l *connLimiter) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	limitUnsent(c)
 	for {
 		admitted, victim := l.admit(c)
 		switch {

@@ -12,7 +12,18 @@ import (
 const (
 	drainBacklogTimeout = time.Second
 	backlogPoll         = time.Millisecond
+	maxUnsent           = 64 << 10
 )
+
+// limitUnsent makes a write wait while the kernel holds maxUnsent bytes that it cannot send yet. By default, it holds up
+// to 4 MiB for each client that stops reading. Unlike a smaller send buffer, this limit does not slow a fast connection.
+func limitUnsent(c net.Conn) {
+	if sc, ok := c.(syscall.Conn); ok {
+		if raw, err := sc.SyscallConn(); err == nil {
+			_ = raw.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsent) })
+		}
+	}
+}
 
 // drainBacklog stops listening on ln as soon as its accept queue is empty, and gives up after
 // drainBacklogTimeout. The caller closes ln afterwards. Closing a port resets the connections in
