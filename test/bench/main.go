@@ -77,11 +77,12 @@ func (o *options) Run(ctx context.Context, passed *bool) error {
 }
 
 type soakCommand struct {
-	Seconds       int `env:"SOAK_SECONDS" default:"600" help:"Duration of the load."`
-	Clients       int `default:"64" help:"Concurrent clients."`
-	Accounts      int `default:"70000" help:"Accounts that sign in at each node before the load. The default fills its token caches."`
-	Conversations int `default:"200000" help:"Conversations that are loaded once each."`
-	ActorMax      int `default:"20000" help:"ACTOR_MAX of the node."`
+	Seconds       int    `env:"SOAK_SECONDS" default:"600" help:"Duration of the load."`
+	Clients       int    `default:"64" help:"Concurrent clients."`
+	Accounts      int    `default:"70000" help:"Accounts that sign in at each node before the load. The default fills its token caches."`
+	Conversations int    `default:"200000" help:"Conversations that are loaded once each."`
+	ActorMax      int    `default:"20000" help:"ACTOR_MAX of the node."`
+	Profiles      string `default:"bin/soak" help:"Directory for the heap profiles."`
 }
 
 // Run runs the soak test and sets passed if it succeeds.
@@ -97,7 +98,7 @@ func (c *soakCommand) Run(ctx context.Context, passed *bool) error {
 	}
 	report, err := Soak(ctx, SoakOptions{
 		Binary: binary, Duration: time.Duration(c.Seconds) * time.Second, Clients: c.Clients,
-		Accounts: c.Accounts, Conversations: c.Conversations, ActorMax: c.ActorMax, Log: os.Stderr,
+		Accounts: c.Accounts, Conversations: c.Conversations, ActorMax: c.ActorMax, ProfileDir: c.Profiles, Log: os.Stderr,
 	})
 	if err != nil {
 		return err

@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"text/tabwriter"
@@ -26,6 +29,7 @@ type SoakOptions struct {
 	Accounts      int           // number of accounts that sign in at each node before the load
 	Conversations int           // number of conversations that the second phase loads, once each
 	ActorMax      int           // ACTOR_MAX of the node in the second phase
+	ProfileDir    string        // receives each node's heap profile at the end of the load
 	Log           io.Writer     // receives progress messages
 }
 
@@ -68,11 +72,33 @@ func Soak(ctx context.Context, o SoakOptions) (report SoakReport, err error) {
 	if report.Load, report.Usage, err = soakLoad(ctx, bed, o); err != nil {
 		return report, fmt.Errorf("load: %w", err)
 	}
+	if err := saveHeapProfiles(ctx, bed, o); err != nil {
+		return report, fmt.Errorf("save the heap profiles: %w", err)
+	}
 	fmt.Fprintf(o.Log, "loading %d conversations on a node with ACTOR_MAX=%d\n", o.Conversations, o.ActorMax)
 	if err := soakActors(ctx, bed, o, &report); err != nil {
 		return report, fmt.Errorf("load conversations: %w", err)
 	}
 	return report, nil
+}
+
+// saveHeapProfiles writes NAME.pprof for each node.
+func saveHeapProfiles(ctx context.Context, bed *testbed, o SoakOptions) error {
+	if err := os.MkdirAll(o.ProfileDir, 0o755); err != nil {
+		return err
+	}
+	for _, n := range bed.Nodes() {
+		profile, err := bed.Admin(n.Name).Request(ctx, http.MethodGet, "/profiles/heap", nil)
+		if err != nil {
+			return err
+		}
+		path := filepath.Join(o.ProfileDir, n.Name+".pprof")
+		if err := os.WriteFile(path, profile, 0o644); err != nil {
+			return err
+		}
+		fmt.Fprintf(o.Log, "heap of node %s: go tool pprof -top %s\n", n.Name, path)
+	}
+	return nil
 }
 
 // fillTokenCaches lets accounts create a session at a node and use it once. Each member that the load

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -20,12 +21,16 @@ func TestSoak(t *testing.T) {
 		t.Fatal(err)
 	}
 	o := SoakOptions{Binary: self, Duration: 2 * time.Second, Clients: 4, Accounts: 20, Conversations: 400, ActorMax: 50, Log: t.Output()}
+	o.ProfileDir = t.TempDir()
 	r, err := Soak(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !r.Load.OK() || r.Load.Total.OK == 0 || r.Load.Total.Failed > 0 {
 		t.Errorf("got load report %+v, want only successful operations", r.Load)
+	}
+	if profile, err := os.ReadFile(filepath.Join(o.ProfileDir, "c.pprof")); !bytes.HasPrefix(profile, []byte("\x1f\x8b")) {
+		t.Errorf("the heap profile is not compressed data: %.20q, %v", profile, err)
 	}
 	seen := map[string]bool{}
 	for _, l := range r.Usage {
