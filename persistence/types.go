@@ -444,6 +444,8 @@ type CleanupCounts struct {
 // PoolStats describes the usage of a store's connection pools.
 type PoolStats struct {
 	Active, Idle, Max int
+	// Allowed is how many connections the server accepts from all clients of this role. It is 0 if that is unknown.
+	Allowed int
 	// Waits counts the calls that had to wait for a connection.
 	Waits int64
 }

@@ -14,6 +14,15 @@ import (
 const identitySQL = `
 SELECT extract(epoch FROM pg_postmaster_start_time())::text || ' ' || oid::text FROM pg_database WHERE datname = current_database()`
 
+// allowedSQL returns [persistence.PoolStats.Allowed]. $1 is the PID that the server has announced. A pooler makes that
+// PID up, and has limits of its own.
+const allowedSQL = `
+SELECT CASE WHEN pg_backend_pid() <> $1::bigint THEN 0 ELSE least(
+	current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
+		- coalesce(current_setting('reserved_connections', true)::int, 0),
+	(SELECT nullif(rolconnlimit, -1) FROM pg_roles WHERE rolname = session_user),
+	(SELECT nullif(datconnlimit, -1) FROM pg_database WHERE datname = current_database())) END`
+
 // identityKey is the key of a connection's endpoint in its custom data.
 const identityKey = "catbird identity"
 
@@ -24,6 +33,7 @@ type identity struct {
 	schema  atomic.Pointer[string] // nil before the first connection
 	// writable is true if the newest connection could write.
 	writable atomic.Bool
+	allowed  atomic.Int64 // as the newest connection has read it
 
 	mu       sync.Mutex // held while watchers run, so that no new connection is used before they return
 	watchers map[*func(uint64)]bool
@@ -34,12 +44,13 @@ type endpoint struct {
 	id       uint64
 	schema   string
 	readOnly bool
+	allowed  int64
 }
 
 func identify(ctx context.Context, conn *pgx.Conn) (e endpoint, err error) {
-	const sql = `SELECT (` + identitySQL + `), coalesce(current_schema(), ''), current_setting('transaction_read_only')::boolean`
+	const sql = `SELECT (` + identitySQL + `), coalesce(current_schema(), ''), current_setting('transaction_read_only')::boolean, (` + allowedSQL + `)`
 	var text string
-	if err := conn.QueryRow(ctx, sql, pgx.QueryExecModeExec).Scan(&text, &e.schema, &e.readOnly); err != nil {
+	if err := conn.QueryRow(ctx, sql, pgx.QueryExecModeExec, int64(conn.PgConn().PID())).Scan(&text, &e.schema, &e.readOnly, &e.allowed); err != nil {
 		return e, fmt.Errorf("identify the database: %w", err)
 	}
 	hash := fnv.New64a()
@@ -65,6 +76,7 @@ func (i *identity) adopt(e endpoint) {
 	defer i.mu.Unlock()
 	i.schema.Store(&e.schema)
 	i.writable.Store(!e.readOnly)
+	i.allowed.Store(e.allowed)
 	if i.current.Swap(e.id) != e.id {
 		for f := range i.watchers {
 			(*f)(e.id)

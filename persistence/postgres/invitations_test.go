@@ -17,7 +17,7 @@ func TestInvitationCheckReadsOnlyTheRowsOfItsAccounts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer conn.Release()
+	defer s.main.release(conn, nil)
 	sql, args, err := pgx.NamedArgs{}.RewriteQuery(timeout(t), nil, checkInvitationsSQL, nil)
 	if err != nil {
 		t.Fatal(err)

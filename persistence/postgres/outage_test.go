@@ -330,7 +330,7 @@ func TestFrozenTransaction(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer conn.Release()
+	defer s.main.release(conn, nil)
 	if err := send(timeout(t), conn.Conn(), func(b *pgx.Batch) { b.Queue("BEGIN"); b.Queue(lockSQL, []string{"aa"}) }); err != nil {
 		t.Fatal(err)
 	}

@@ -30,8 +30,11 @@ type pool struct {
 	// views are the statements that create temporary views. They run on each connection before its
 	// first use.
 	views atomic.Pointer[[]string]
-	// slots, once set, has one element for each connection in use, and limits their number.
-	slots atomic.Pointer[chan struct{}]
+	// slots has one element for each connection in use, and one for each that is withheld. pgxpool cannot change its size.
+	slots    chan struct{}
+	withheld atomic.Int64
+	limited  sync.Once
+	all      func() []*pool // the pools of the store
 }
 
 func (s *Store) newPool(size int, b *breaker) (*pool, error) {
@@ -48,6 +51,7 @@ func (s *Store) newPool(size int, b *breaker) (*pool, error) {
 		return id.read(ctx, conn)
 	}
 	out := &pool{wait: s.cfg.AcquireTimeout, breaker: b, waits: &s.waits, log: s.log, logged: rate.Sometimes{Interval: 10 * time.Second}}
+	out.slots, out.all = make(chan struct{}, size), s.pools
 	c.PrepareConn = func(ctx context.Context, conn *pgx.Conn) (bool, error) {
 		if views := out.views.Load(); views != nil {
 			if err := createViews(ctx, conn, *views); err != nil {
@@ -72,25 +76,18 @@ func (p *pool) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	start, parent := time.Now(), ctx
 	ctx, cancel := context.WithTimeout(ctx, p.wait)
 	defer cancel()
-	if s := p.p.Stat(); s.IdleConns() == 0 {
+	if p.p.Stat().IdleConns() == 0 {
 		defer p.breaker.whenOpened(cancel)()
-		if s.TotalConns() == s.MaxConns() {
-			p.waits.Add(1)
-		}
 	}
 	defer p.waiting.Leave(p.waiting.Enter())
-	if err := p.takeSlot(ctx); err != nil {
-		return nil, p.unavailable(parent, err, start)
-	}
-	conn, err := p.p.Acquire(ctx)
+	conn, err := p.awaitConn(ctx)
 	if err == nil {
 		return conn, nil
 	}
-	p.freeSlot()
 	// The failure does not count if all connections are in use, or if the caller did not
 	// wait long enough.
 	waitedLongEnough := parent.Err() == nil || time.Since(start) > breakerPause
-	if s := p.p.Stat(); waitedLongEnough && !errors.Is(err, context.Canceled) && s.AcquiredConns() < s.MaxConns() {
+	if waitedLongEnough && !errors.Is(err, context.Canceled) && int(p.p.Stat().AcquiredConns()) < p.size() {
 		p.breaker.failed()
 	}
 	return nil, p.unavailable(parent, err, start)
@@ -127,7 +124,7 @@ func (p *pool) release(conn *pgxpool.Conn, err error) {
 	} else {
 		conn.Release()
 	}
-	p.freeSlot()
+	<-p.slots
 }
 
 // closeTimeout is how long a closed connection keeps its place in the pool.
@@ -141,51 +138,6 @@ func releaseClosed(conn *pgxpool.Conn) {
 		conn.Release()
 	case <-time.After(closeTimeout):
 		conn.Hijack()
-	}
-}
-
-// limit lowers the number of connections that can be in use. pgxpool cannot change its size.
-func (p *pool) limit(n int) {
-	slots := make(chan struct{}, n)
-	p.slots.CompareAndSwap(nil, &slots)
-}
-
-// size returns the number of connections that can be in use.
-func (p *pool) size() int {
-	if slots := p.slots.Load(); slots != nil {
-		return cap(*slots)
-	}
-	return int(p.p.Stat().MaxConns())
-}
-
-// hasRoom reports whether a call would get a connection without waiting for another call.
-func (p *pool) hasRoom() bool {
-	s := p.p.Stat()
-	return int(s.AcquiredConns()+s.ConstructingConns()) < p.size()
-}
-
-func (p *pool) takeSlot(ctx context.Context) error {
-	slots := p.slots.Load()
-	if slots == nil {
-		return nil
-	}
-	if len(*slots) == cap(*slots) {
-		p.waits.Add(1)
-	}
-	select {
-	case *slots <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-func (p *pool) freeSlot() {
-	if slots := p.slots.Load(); slots != nil {
-		select {
-		case <-*slots:
-		default: // the connection was acquired before the limit was set
-		}
 	}
 }
 
