@@ -45,7 +45,7 @@ func TestGroupInfo(t *testing.T) {
 func TestLargestAddMembers(t *testing.T) {
 	tier.More(t)
 	t.Parallel()
-	e := newBareEnv(t, func(c *Config) { c.MaxInFlightBytes = minInFlightBytes })
+	e := newBareEnv(t, func(c *Config) { c.Memory = 1 })
 	field := func(name string, size int) string {
 		return `,"` + name + `":"` + strings.Repeat("A", (size*4+2)/3) + `"`
 	}

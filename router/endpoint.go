@@ -28,22 +28,22 @@ func endpoints() []endpoint {
 		procedure("sendMessage", (*Router).sendMessage, classSend, maxBodyMessage, anyDevice, frequent),
 		procedure("deleteMessages", (*Router).deleteMessages, classRemoval, maxBodyDefault, anyDevice),
 		procedure("reportMessage", (*Router).reportMessage, classOrdinary, maxBodyMessage, anyDevice),
-		query("getMessages", (*Router).getMessages, classSend, hintWithConvo),
+		query("getMessages", (*Router).getMessages, classSend, hintWithConvo, largeRead),
 		procedure("updateRead", (*Router).updateRead, classOrdinary, maxBodyDefault, anyDevice, frequent).withCall((*Router).callUpdateRead),
 		query("getEpoch", (*Router).getEpoch, classSend),
-		query("getCommits", (*Router).getCommits, classSend),
-		query("getConvos", (*Router).getConvos, classOrdinary, queued),
-		query("getWelcome", (*Router).getWelcome, classOrdinary),
+		query("getCommits", (*Router).getCommits, classSend, largeRead),
+		query("getConvos", (*Router).getConvos, classOrdinary, queued, largeRead),
+		query("getWelcome", (*Router).getWelcome, classOrdinary, largeRead),
 		procedure("confirmWelcome", (*Router).confirmWelcome, classOrdinary, maxBodyDefault,
 			ownDevice(func(in *confirmWelcomeInput) string { return in.DeviceID })),
 		procedure("publishKeyPackage", (*Router).publishKeyPackage, classOrdinary, maxBodyKeyPackage, anyDevice, needsServiceToken),
-		query("getKeyPackages", (*Router).getKeyPackages, classOrdinary),
+		query("getKeyPackages", (*Router).getKeyPackages, classOrdinary, largeRead),
 		procedure("publishKeyPackages", (*Router).publishKeyPackages, classOrdinary, maxBodyKeyPackages,
 			ownDevice(func(in *publishKeyPackagesInput) string { return in.DeviceID })),
 		query("listKeyPackages", (*Router).listKeyPackages, classOrdinary),
 		query("getDevices", (*Router).getDevices, classOrdinary, queued),
 		query("getDeviceState", (*Router).getDeviceState, classOrdinary, queued),
-		postQuery("getUpdates", (*Router).getUpdates, classOpening, maxBodyUpdates, queued),
+		postQuery("getUpdates", (*Router).getUpdates, classOpening, maxBodyUpdates, queued, largeRead),
 		procedure("removeDevice", (*Router).removeDevice, classRemoval, maxBodyDefault,
 			ownDevice(func(in *removeDeviceInput) string { return in.DeviceID }), whileRefused, ownLimits),
 		procedure("createHistoryRequest", (*Router).createHistoryRequest, classOrdinary, maxBodyDefault,
@@ -55,8 +55,8 @@ func endpoints() []endpoint {
 		query("getMembers", (*Router).getMembers, classSend),
 		query("getDirect", (*Router).getDirect, classOrdinary),
 		query("getReachable", (*Router).getReachable, classOrdinary),
-		query("getGroupInfo", (*Router).getGroupInfo, classOrdinary),
-		query("getPublicState", (*Router).getPublicState, classOrdinary).withCost(publicStateCost),
+		query("getGroupInfo", (*Router).getGroupInfo, classOrdinary, largeRead),
+		query("getPublicState", (*Router).getPublicState, classOrdinary, largeRead).withCost(publicStateCost),
 		procedure("putBookmark", (*Router).putBookmark, classOrdinary, maxBodyBookmark, anyDevice),
 		query("getBookmark", (*Router).getBookmark, classOrdinary),
 		procedure("putNotice", (*Router).putNotice, classOrdinary, maxBodyDefault, anyDevice),
@@ -92,7 +92,7 @@ func endpoints() []endpoint {
 		query("getBackups", (*Router).getBackups, classOpening),
 		procedure("deleteBackup", (*Router).deleteBackup, classOrdinary, maxBodyDefault,
 			ownBackup(func(in *deleteBackupInput) string { return in.BackupID })),
-		query("exportAccount", (*Router).exportAccount, classOrdinary, needsServiceToken, whileRefused),
+		query("exportAccount", (*Router).exportAccount, classOrdinary, needsServiceToken, whileRefused, largeRead),
 		procedure("deleteAccount", (*Router).deleteAccount, classRemoval, maxBodyDefault, anyDevice, needsServiceToken, whileRefused, whileErasing),
 		procedure("sendEphemeral", (*Router).sendEphemeral, classHint, maxBodyDefault, anyDevice, frequent).withCall((*Router).callSendEphemeral),
 		subscription("subscribeEvents", (*Router).subscribeEvents, classOpening, queued),
@@ -127,6 +127,8 @@ const (
 	queued
 	// hintWithConvo lowers the class to classHint if the parameter withConvo is true, as it is for a notification.
 	hintWithConvo
+	// largeRead limits how many requests read at a time, because each may load many MiB before it can reserve them.
+	largeRead
 )
 
 // endpoint is one method of the API.
@@ -199,6 +201,12 @@ func newEndpoint[In, Out any](name string, f handler[In, Out], c class, traits [
 			return nil, errNeedsServiceToken
 		}
 		r.tracing.stages.Enter(stage.Store)
+		if r.endpoint.has(largeRead) {
+			if err := rt.inFlight.awaitRead(r); err != nil {
+				return nil, err
+			}
+			defer rt.inFlight.endRead(r)
+		}
 		out, err := f(rt, r, in)
 		return &out, err
 	}

@@ -3,15 +3,19 @@ package router
 import (
 	"context"
 	"fmt"
+	"math"
 	"net/http/httptest"
 	"net/netip"
 	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"catbird/conversation"
+	"catbird/persistence"
 	"catbird/router/auth"
 	"catbird/test/tier"
 )
@@ -99,10 +103,40 @@ func TestOneAccountLeavesRoomForOthers(t *testing.T) {
 	e.serve(withToken(alice, newRequest("GET", epochPath, ""))).want(t, "")
 }
 
+// A process with little memory runs few large reads at a time. The others wait, and requests of other kinds do not.
+func TestLargeReadsTakeTurns(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var reading atomic.Int64
+		proceed := make(chan struct{})
+		e := newBareEnv(t, func(c *Config) {
+			c.Memory = 230 << 20
+			c.Store = fakeStore{messages: func(persistence.MessagesQuery) (persistence.MessagesPage, error) {
+				reading.Add(1)
+				<-proceed
+				return persistence.MessagesPage{}, nil
+			}}
+		})
+		var wg sync.WaitGroup
+		for range 10 {
+			wg.Go(func() {
+				e.serve(withToken(alice, newRequest("GET", "/xrpc/"+Prefix+"getMessages?convoId=a", ""))).want(t, "")
+			})
+		}
+		synctest.Wait()
+		if n := reading.Load(); n != 3 {
+			t.Errorf("%d requests read at once, want 3", n)
+		}
+		e.serve(withToken(alice, newRequest("GET", epochPath, ""))).want(t, "")
+		close(proceed)
+		wg.Wait()
+	})
+}
+
 // Even if many accounts use as much as they can, others can still send requests.
 func TestManyAccountsLeaveRoomForOthers(t *testing.T) {
 	t.Parallel()
-	f := newInFlight(defaultInFlight, defaultInFlightBytes)
+	f := newInFlight(defaultInFlight, math.MaxInt64)
 	for i := range 100 {
 		did := fmt.Sprintf("did:plc:busy%d", i)
 		for {

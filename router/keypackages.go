@@ -175,13 +175,19 @@ func (rt *Router) getKeyPackages(r *request, in *getKeyPackagesInput) (getKeyPac
 	if err != nil {
 		return getKeyPackagesOutput{}, err
 	}
+	size := int64(0)
+	for i := range found {
+		size += int64(len(found[i].Data)) * responseCopies
+	}
+	if err := rt.inFlight.reserve(r, size); err != nil {
+		return getKeyPackagesOutput{}, err
+	}
+	rt.inFlight.endRead(r)
 	found = rt.activeKeyPackages(r, found)
 	out := getKeyPackagesOutput{KeyPackages: make([]keyPackageView, len(found)), Missing: []string{}}
 	hasKeyPackage := make(map[string]bool, len(dids))
-	size := int64(0)
 	for i, k := range found {
 		hasKeyPackage[k.DID] = true
-		size += int64(len(k.Data)) * responseCopies
 		out.KeyPackages[i] = keyPackageView{
 			DID: k.DID, KeyPackage: emptyIfNil(k.Data), CipherSuite: k.CipherSuite, KeyPackageHash: hex.EncodeToString(k.Hash),
 			DeviceID: k.Device, LastResort: k.LastResort,
@@ -192,7 +198,7 @@ func (rt *Router) getKeyPackages(r *request, in *getKeyPackagesInput) (getKeyPac
 			out.Missing = append(out.Missing, did)
 		}
 	}
-	return out, rt.inFlight.reserve(r, size)
+	return out, nil
 }
 
 // uniqueDIDs validates the input and returns its DIDs without duplicates.

@@ -138,6 +138,7 @@ func (rt *Router) getMessages(r *request, in *getMessagesInput) (getMessagesOutp
 	if err := rt.inFlight.reserve(r, responseSize(page.Messages)); err != nil {
 		return getMessagesOutput{}, err
 	}
+	rt.inFlight.endRead(r)
 	if page.Unread && !in.Preview && (in.MarkRead == nil || *in.MarkRead) {
 		_, err := rt.config.Store.MarkRead(r.ctx, q.Convo, r.caller, page.LastSeq)
 		if err != nil && conversation.CodeOf(err) != conversation.NotMember { // the caller may have left meanwhile

@@ -91,7 +91,7 @@ func (o *overload) admits(c class, now time.Time, pressure float64) bool {
 // Requests that wait for a handoff or a takeover do not wait for a database connection, so they add no backlog.
 func (rt *Router) shed(c class) error {
 	inFlight := float64(rt.inFlight.requests.Load()) / float64(rt.inFlight.maxRequests)
-	backlog := max(rt.config.Store.Backlog(), cpuWeight*rt.config.CPUBacklog())
+	backlog := max(rt.config.Store.Backlog(), rt.inFlight.waiting.Age(), cpuWeight*rt.config.CPUBacklog())
 	if !rt.overload.admits(c, rt.config.Clock(), pressureOf(backlog, inFlight)) {
 		return errOverload
 	}

@@ -36,6 +36,7 @@ type request struct {
 	isCall         bool   // it arrived over a subscription, so it has no http and no writer
 	isChange       bool   // it was passed to the dispatcher
 	byActor        bool   // an actor served its conversation then
+	reading        bool   // it runs as a largeRead
 	reserved       int64  // bytes reserved in inFlight
 
 	owner   [1]string         // the value of HeaderOwner, kept here to save an allocation

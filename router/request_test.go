@@ -55,10 +55,6 @@ func TestNewChecksItsConfig(t *testing.T) {
 	if _, err := New(Config{}); err == nil {
 		t.Error("New accepted an empty configuration")
 	}
-	c := Config{Dispatcher: fakeDispatcher{}, Store: fakeStore{}, Verifier: fakeVerifier{}, Events: &events.Hub{}, MaxInFlightBytes: 1 << 20}
-	if _, err := New(c); err == nil {
-		t.Error("New accepted a limit that is too low for one request")
-	}
 }
 
 func TestBearerToken(t *testing.T) {
@@ -291,7 +287,7 @@ func TestMaxInFlightBytes(t *testing.T) {
 	s := newBlockingDispatcher()
 	const limit = 1 << 20
 	e := newBareEnv(t, func(c *Config) { c.Dispatcher = s })
-	e.rt.inFlight.maxBytes = limit
+	e.rt.inFlight.maxBytes, e.rt.inFlight.accountBytes = limit, limit/maxAccountShare
 	body := sendBody(10_000) // received in one chunk and copied once
 	post := func(did string, withLength bool) response {
 		r := withToken(did, httptest.NewRequest("POST", "/xrpc/"+Prefix+"sendMessage", strings.NewReader(body)))
@@ -340,9 +336,9 @@ func TestMaxInFlightBytes(t *testing.T) {
 
 func TestMaxInFlightBytesOfResponses(t *testing.T) {
 	t.Parallel()
-	large := persistence.MessagesPage{Messages: []persistence.Message{{Ciphertext: make([]byte, minInFlightBytes/maxAccountShare/responseCopies+1)}}}
+	large := persistence.MessagesPage{Messages: []persistence.Message{{Ciphertext: make([]byte, minInFlightBytes/responseCopies+1)}}}
 	e := newBareEnv(t, func(c *Config) {
-		c.MaxInFlightBytes = minInFlightBytes // one such response needs more than an account's share
+		c.Memory = 1 // one such response needs more than an account's share
 		c.Store = fakeStore{messages: func(persistence.MessagesQuery) (persistence.MessagesPage, error) { return large, nil }}
 	})
 	e.serve(withToken(alice, newRequest("GET", "/xrpc/"+Prefix+"getMessages?convoId=a", ""))).want(t, conversation.Overloaded)

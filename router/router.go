@@ -4,8 +4,8 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
-	"fmt"
 	"log/slog"
+	"math"
 	"net/netip"
 	"time"
 
@@ -126,11 +126,11 @@ type Config struct {
 	// the time for processing it. 0 means 30 s.
 	RequestTimeout time.Duration
 	// MaxInFlight is how many authenticated requests are processed concurrently; 0 means
-	// 2,048. MaxInFlightBytes is how much memory their bodies and responses may use
-	// together; 0 means 512 MiB, and 384 MiB is the minimum. One account may use a
-	// quarter of each. Requests beyond a limit fail with Overloaded.
-	MaxInFlight      int
-	MaxInFlightBytes int64
+	// 2,048. One account may use a quarter of that. Further requests fail with Overloaded.
+	MaxInFlight int
+	// Memory is how many bytes the process may use; 0 means no limit. The bodies and responses of
+	// requests get a third of that, but at least 96 MiB and at most 512 MiB.
+	Memory int64
 	// CPUBacklog returns how long goroutines wait for a CPU, or 0 if few do. It may be nil.
 	CPUBacklog func() time.Duration
 	// RateLimit is the number of requests per second for each account, and for each address that
@@ -165,10 +165,8 @@ type Config struct {
 }
 
 const (
-	defaultTimeout       = 30 * time.Second
-	defaultInFlight      = 2048
-	defaultInFlightBytes = 512 << 20
-	minInFlightBytes     = 384 << 20
+	defaultTimeout  = 30 * time.Second
+	defaultInFlight = 2048
 )
 
 // Router is the http.Handler of the client API. It is safe for concurrent use.
@@ -192,18 +190,15 @@ type Router struct {
 	log              *slog.Logger
 }
 
-// New returns a Router. It fails if c is incomplete or a limit is too low.
+// New returns a Router. It fails if c is incomplete.
 func New(c Config) (*Router, error) {
 	if c.Dispatcher == nil || c.Store == nil || c.Verifier == nil || c.Events == nil {
 		return nil, errors.New("the API needs a Dispatcher, a Store, a Verifier and Events")
 	}
-	if c.MaxInFlightBytes != 0 && c.MaxInFlightBytes < minInFlightBytes {
-		return nil, fmt.Errorf("MaxInFlightBytes is %d, less than %d: the largest request would not fit into one account's share", c.MaxInFlightBytes, minInFlightBytes)
-	}
 	c.setDefaults()
 	rt := &Router{
 		config:           c,
-		inFlight:         newInFlight(int64(c.MaxInFlight), c.MaxInFlightBytes),
+		inFlight:         newInFlight(int64(c.MaxInFlight), c.Memory),
 		connects:         newConnects(c.MaxInFlight),
 		accountLimiter:   auth.NewRateLimiter[string](c.RateLimit, c.RateBurst, c.Clock),
 		addressLimiter:   newAddressLimiter(&c),
@@ -234,8 +229,8 @@ func (c *Config) setDefaults() {
 	if c.MaxInFlight <= 0 {
 		c.MaxInFlight = defaultInFlight
 	}
-	if c.MaxInFlightBytes == 0 {
-		c.MaxInFlightBytes = defaultInFlightBytes
+	if c.Memory == 0 {
+		c.Memory = math.MaxInt64
 	}
 	if c.Draining == nil {
 		c.Draining = func() bool { return false }

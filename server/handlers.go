@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -71,6 +72,7 @@ func (s *Server) buildAPI(log *slog.Logger, o Options) error {
 		Dispatcher: s.cluster.Dispatcher, Store: s.store, Events: s.events, Verifier: verifier, Policy: s.cfg.ConversationPolicy(),
 		RequestTimeout: s.cfg.Limits.RequestTimeout, MaxInFlight: s.cfg.Limits.MaxInFlight, CPUBacklog: o.CPUBacklog,
 		RateLimit: s.cfg.Limits.RateRPS, RateBurst: s.cfg.Limits.RateBurst, TrustedProxies: proxies, BehindProxy: s.cfg.Site.ProxyPort != 0,
+		Memory:           debug.SetMemoryLimit(-1),
 		Draining:         func() bool { return s.State() >= Leaving },
 		OwnerName:        s.cluster.Dispatcher.OwnerName,
 		UsesActor:        s.cluster.Dispatcher.UsesActor,

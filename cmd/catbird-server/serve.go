@@ -9,6 +9,7 @@ import (
 	"runtime/debug"
 	"time"
 
+	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/alecthomas/kong"
 
 	"catbird/clients/web"
@@ -41,6 +42,9 @@ func (c *serveCmd) Run(ctx context.Context, s streams, command *kong.Context) er
 		return err
 	}
 	defer ignoreHangups(log)()
+	if _, err := memlimit.Set(memlimit.WithProvider(memoryLimit), memlimit.WithRatio(1)); err != nil {
+		return &usageError{err}
+	}
 	node, err := server.New(ctx, server.Options{Config: c.Config, Logger: log, App: web.App(), CPUBacklog: new(backlog.CPU).Age})
 	if err != nil {
 		return err
@@ -52,6 +56,14 @@ func (c *serveCmd) Run(ctx context.Context, s streams, command *kong.Context) er
 	err = node.Run(ctx)
 	stopped(ctx.Err() != nil)
 	return err
+}
+
+// memoryLimit returns the default of GOMEMLIMIT: 90% of the cgroup's memory, or else of the machine's. The rest is for
+// what the Go runtime does not count, such as the program's code and SQLite's copies of large messages.
+func memoryLimit() (uint64, error) {
+	const minRest = 96 << 20
+	total, err := memlimit.ApplyFallback(memlimit.FromCgroup, memlimit.FromSystem)()
+	return total - min(max(total/10, minRest), total/2), err
 }
 
 // gcBallast is the size of an allocation that makes garbage collection less frequent. The collector
