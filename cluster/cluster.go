@@ -212,6 +212,7 @@ func (c *Cluster) buildRing() (err error) {
 	gossip.Name, gossip.Version, gossip.Label = c.cfg.Node, c.cfg.Version, c.cfg.Label
 	gossip.ActorsEnabled, gossip.RolloutPercent = c.cfg.Flags.ActorSystem, c.cfg.Flags.RolloutPercent
 	gossip.Logger, gossip.Registerer = c.cfg.Logger, reg
+	gossip.Discover = func(ctx context.Context) []string { return c.Monitor.GossipAddresses(ctx) }
 	if c.Members, err = membership.New(gossip); err != nil {
 		return fmt.Errorf("configuring gossip: %w", err)
 	}

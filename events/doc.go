@@ -14,7 +14,8 @@
 //     again and sends [Changed].
 //   - A Hub compares all its subscriptions with the database when its connection to Redis
 //     was interrupted, when the session of a node ends, when a node reports a loss or
-//     has reconnected to Redis, and every few minutes.
+//     has reconnected to Redis, and every few minutes. It does so every few seconds while any
+//     node cannot reach Redis.
 //   - If a client reads slowly, [Changed] replaces the messages that do not fit its queue.
 //
 // Revisions count only within one database. When it is replaced, [Hub.SetDatabase] ends all

@@ -17,7 +17,7 @@ const (
 	compareInterval = 5 * time.Minute
 	// minCompareInterval limits comparisons after losses.
 	minCompareInterval = time.Second
-	// pollInterval is the time between two comparisons while the channels are unreachable.
+	// pollInterval is the time between two comparisons while this node or another one cannot use the channels.
 	pollInterval = 5 * time.Second
 	// pollRest lengthens that time to a multiple of what a comparison takes, to spare the database.
 	pollRest = 20
@@ -90,13 +90,19 @@ func (h *Hub) reconcileLoop(ctx context.Context) {
 		case <-periodic.C:
 			h.compareAll()
 		case <-poll.C:
-			if h.cfg.Channels != nil && !h.cfg.Channels.Up() {
+			if h.pollDue.Swap(false) || h.cfg.Channels != nil && !h.cfg.Channels.Up() {
 				h.compareAll()
 			}
 		}
 		timer.Stop()
 	}
 }
+
+// CutOff reports whether this node's notifications fail to reach the channels. The other nodes must then call Poll.
+func (h *Hub) CutOff() bool { return h.publisher.failing.Load() }
+
+// Poll schedules a comparison with the database, at the pace of a hub that cannot reach the channels. It never blocks.
+func (h *Hub) Poll() { h.pollDue.Store(true) }
 
 // takeTasks returns what to do now, and how long to wait for the next task that is not due
 // yet.

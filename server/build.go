@@ -168,9 +168,10 @@ func (s *Server) buildCluster(log *slog.Logger, unreadInterval time.Duration) er
 		},
 		Redis: s.redis, Label: c.Label, Credentials: s.credentials, HandoffConcurrency: c.HandoffConcurrency,
 		OnExcluded: s.events.Reset, RecheckDatabase: s.recheckDatabase,
-		Monitor: verdict.Config{Settings: s.cfg.Shared(), Accepts: acceptedSecrets(s.cfg.Cluster)},
+		Monitor: verdict.Config{Settings: s.cfg.Shared(), Accepts: acceptedSecrets(s.cfg.Cluster), Complete: s.completeReport, OnMissedEvents: s.events.Poll},
 		Gossip: membership.Config{
 			BindHost: c.GossipHost, BindPort: c.GossipPort, Advertise: c.GossipAdvertise, Join: c.GossipJoin, Keys: keys,
+			Service: s.cfg.Auth.ServiceDID,
 		},
 		RequestContext: s.requestContext, TracerProvider: s.traces.Provider(), Logger: log, Registerer: s.registry,
 	})

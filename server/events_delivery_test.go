@@ -24,6 +24,7 @@ import (
 	"catbird/test/harness"
 	"catbird/test/network"
 	"catbird/test/servers"
+	"catbird/test/tier"
 )
 
 func TestEventsInACluster(t *testing.T) {
@@ -165,6 +166,35 @@ func TestEventsLostByAnotherNodeAreAnnounced(t *testing.T) {
 	proxy.Restore()
 	if e := remote.Await(catbird.EventChanged); e.LastSeq != missed.Seq {
 		t.Errorf("announced seq %d, want %d", e.LastSeq, missed.Seq)
+	}
+}
+
+// Only the writer's node is cut off from the cluster's Redis, and it stays so.
+func TestWritesOfANodeWithoutRedisAreAnnounced(t *testing.T) {
+	tier.More(t)
+	t.Parallel()
+	for _, fault := range []string{"no connection", "another server"} {
+		t.Run(fault, func(t *testing.T) {
+			t.Parallel()
+			admin, database := startOwnRedis(t), harness.Postgres(servers.Postgres(t))
+			configureRedis(t, admin, "ACL", "SETUSER", "b", "on", ">hunter2", "~*", "&*", "+@all")
+			a := harness.Start(t, database, harness.InCluster("a", "redis://"+admin.Options().Addr))
+			redis := "redis://b:hunter2@" + admin.Options().Addr
+			if fault == "another server" {
+				redis = servers.Redis(t)
+			}
+			b := harness.Start(t, database, harness.InCluster("b", redis, a.GossipAddr()))
+			writer := harness.Client(t, nil, b.URL)
+			g := harness.NewAcceptedGroup(t, writer, 2)
+			remote := harness.Subscribe(t, harness.Client(t, nil, a.URL), g.Members[0])
+			configureRedis(t, admin, "ACL", "DELUSER", "b")
+			for range 2 { // a comparison that the start of b has caused may find the first message
+				missed := send(t, writer, g, "missed")
+				if e := remote.Await(catbird.EventChanged); e.LastSeq != missed.Seq {
+					t.Errorf("announced seq %d, want %d", e.LastSeq, missed.Seq)
+				}
+			}
+		})
 	}
 }
 

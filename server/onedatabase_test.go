@@ -8,6 +8,7 @@ import (
 
 	catbird "catbird/clients/go"
 	"catbird/server"
+	"catbird/server/config"
 	"catbird/test/harness"
 	"catbird/test/network"
 	"catbird/test/servers"
@@ -74,6 +75,49 @@ func TestFirstNodeWithAnEmbeddedDatabase(t *testing.T) {
 	awaitMismatch(t, odd, "a, b")
 	subscriber.Await(catbird.EventReconnect)
 	awaitBody(t, a, "/health/ready", `"ready":true`)
+}
+
+// A node of production contacts the address of a dead node, which a node of staging has now. Staging is larger, has
+// production's secret, and uses the same name for its first node.
+func TestAnotherServiceWithTheSameSecret(t *testing.T) {
+	tier.More(t)
+	service := func(did, database string) harness.Option {
+		return func(c *config.Config) {
+			harness.Postgres(database)(c)
+			c.Auth.ServiceDID = did
+		}
+	}
+	redis, database := servers.Redis(t), servers.Postgres(t)
+	staging := harness.StartCluster(t, redis, service("did:web:staging.example.org", servers.Postgres(t)), "a", "y", "z")
+	a := harness.Start(t, service("did:web:example.org", database), harness.InCluster("a", redis, staging[1].GossipAddr()))
+	// A node that shares the database belongs to the cluster, so a rollout can change SERVICE_DID.
+	b := harness.Start(t, service("did:web:new.example.org", database), harness.InCluster("b", redis, a.GossipAddr(), staging[2].GossipAddr()))
+	for members, nodes := range map[int][]*harness.Node{2: {a, b}, 3: staging} {
+		for _, n := range nodes {
+			awaitBody(t, n, "/health", fmt.Sprintf(`"cluster":"%d members"`, members))
+			awaitBody(t, n, "/health/ready", `"ready":true`)
+		}
+	}
+	if !a.Logged("belongs to another service") {
+		t.Error("the log does not say why the node is ignored")
+	}
+}
+
+// The first node has no GOSSIP_JOIN, and the others name only that node.
+func TestNodesFindEachOtherInTheDatabase(t *testing.T) {
+	tier.More(t)
+	t.Parallel()
+	database, redis := harness.Postgres(servers.Postgres(t)), servers.Redis(t)
+	a := harness.Start(t, database, harness.InCluster("a", redis))
+	seed := a.GossipAddr()
+	b := harness.Start(t, database, harness.InCluster("b", redis, seed))
+	for _, n := range []*harness.Node{a, b} { // b restarts while the address in its GOSSIP_JOIN is dead
+		if err := n.Server.Stop(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		restarted := harness.Start(t, database, harness.InCluster(n.Name, redis, map[string][]string{"b": {seed}}[n.Name]...))
+		awaitBody(t, restarted, "/health", `"cluster":"2 members"`)
+	}
 }
 
 // Two nodes that never meet in gossip share Redis, where one has the leases of all conversations.

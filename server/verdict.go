@@ -15,10 +15,15 @@ import (
 // Check implements [admin.Verdicts].
 func (n adminNode) Check(ctx context.Context) (v admin.Verdict) {
 	v.Findings = []admin.Finding{}
-	if n.cluster.Monitor == nil {
-		return v
+	var nodes []verdict.Node
+	var findings []verdict.Finding
+	if n.cluster.Monitor != nil {
+		nodes, findings = n.cluster.Monitor.Check(ctx)
+	} else {
+		alone := verdict.Node{Node: n.cfg.Cluster.NodeName}
+		n.completeReport(&alone.Report)
+		findings = verdict.CheckPools([]verdict.Node{alone})
 	}
-	nodes, findings := n.cluster.Monitor.Check(ctx)
 	for _, f := range findings {
 		v.Findings = append(v.Findings, admin.Finding{Kind: f.Kind, Node: f.Node, Problem: f.IsProblem(), Text: f.Text, Advice: f.Advice})
 	}
@@ -37,6 +42,11 @@ func (n adminNode) Check(ctx context.Context) (v admin.Verdict) {
 	}
 	v.Variants = variants(nodes)
 	return v
+}
+
+// completeReport is [verdict.Config.Complete].
+func (s *Server) completeReport(r *verdict.Report) {
+	r.CutOff, r.Connections, r.AllowedConnections = s.events.CutOff(), s.cfg.Database.MaxConnections, s.store.Stats().Allowed
 }
 
 // variants returns [admin.Verdict.Variants]. It replaces the digests with numbers, because a digest would let a reader

@@ -49,7 +49,7 @@ func (g *Gossip) listen(ctx, run context.Context) (*memberlist.Memberlist, error
 	c.Name = g.gossipName
 	c.Label = g.cfg.Label
 	c.Logger = newLibraryLog(g.log)
-	c.Delegate, c.Events, c.Ping = delegate{g}, delegate{g}, delegate{g}
+	c.Delegate, c.Events, c.Ping, c.Alive = delegate{g}, delegate{g}, delegate{g}, delegate{g}
 	if len(g.cfg.Keys) > 0 {
 		keys, err := memberlist.NewKeyring(g.cfg.Keys, g.cfg.Keys[0])
 		if err != nil {

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -28,6 +29,18 @@ func (d delegate) NotifyMsg(b []byte) { d.g.handleMessage(b) }
 func (d delegate) GetBroadcasts(int, int) [][]byte { return nil }
 func (d delegate) LocalState(bool) []byte          { return nil }
 func (d delegate) MergeRemoteState([]byte, bool)   {}
+
+var errOtherService = errors.New("the node belongs to another service: give each service its own CLUSTER_SECRET")
+
+// NotifyAlive keeps out a node that has both another service and another database. If only one of them differs, the node
+// is a member with a wrong or a changing setting.
+func (d delegate) NotifyAlive(n *memberlist.Node) error {
+	self := d.g.View().Self()
+	if i, _ := decodeIncarnation(n.Meta); i.Service != 0 && i.Service != self.Service && i.Database.ID != self.Database.ID {
+		return errOtherService
+	}
+	return nil
+}
 
 // NotifyJoin is called for a node that appeared or came back.
 func (d delegate) NotifyJoin(n *memberlist.Node) { d.g.addNode(n) }

@@ -13,6 +13,7 @@ import (
 
 	"catbird/internal/ctxwait"
 
+	"github.com/cespare/xxhash/v2"
 	"github.com/hashicorp/memberlist"
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -33,11 +34,15 @@ type Config struct {
 	// Join lists nodes to join, host or host:port. A DNS name means all its
 	// addresses and is resolved again for each attempt.
 	Join []string
+	// Discover returns further addresses to join, as ip:port. It is called for each attempt, and may be nil.
+	Discover func(context.Context) []string
 	// Keys encrypt gossip. The first one encrypts, all of them decrypt. Without keys,
 	// gossip is not encrypted.
 	Keys [][]byte
 	// Label separates clusters that share a network; at most 255 bytes.
 	Label string
+	// Service separates clusters that share their keys and their label, but not their database.
+	Service string
 
 	Version        string
 	ActorsEnabled  bool
@@ -135,6 +140,7 @@ func New(cfg Config) (*Gossip, error) {
 			ActorsEnabled:   cfg.ActorsEnabled,
 			RolloutPercent:  cfg.RolloutPercent,
 			Version:         cfg.Version,
+			Service:         xxhash.Sum64String(cfg.Service),
 		}},
 		incarnations:    map[string]incarnation{},
 		lost:            map[string]time.Time{},

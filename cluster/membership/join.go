@@ -102,11 +102,15 @@ func (g *Gossip) join(addresses []string) {
 	wg.Wait()
 }
 
-// targets returns the configured addresses, resolved again, and those of lost nodes,
+// targets returns the configured addresses, resolved again, the discovered ones, and those of lost nodes,
 // in random order. It leaves out this node and those that it sees.
 func (g *Gossip) targets(ctx context.Context) []string {
 	found := g.lookup(ctx)
-	for _, address := range g.lostAddresses(time.Now()) {
+	known := g.lostAddresses(time.Now())
+	if g.cfg.Discover != nil {
+		known = append(known, g.cfg.Discover(ctx)...)
+	}
+	for _, address := range known {
 		found[address] = true
 	}
 	g.mu.Lock()

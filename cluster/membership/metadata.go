@@ -26,6 +26,7 @@ const (
 	tagInternal = 6 // text, host:port
 	tagVersion  = 7 // text
 	tagDatabase = 8 // a Database
+	tagService  = 9 // 8 bytes, big endian
 
 	flagUnconfirmed = 1 << 1
 	flagActors      = 1 << 3 // release 0.7 also sets the bit below, and ignores it
@@ -71,6 +72,9 @@ func (i incarnation) encode() []byte {
 	if i.Database != (Database{}) {
 		field(tagDatabase, i.Database.encode()...)
 	}
+	if i.Service != 0 {
+		field(tagService, binary.BigEndian.AppendUint64(nil, i.Service)...)
+	}
 	return b
 }
 
@@ -107,6 +111,11 @@ func (i *incarnation) set(tag byte, v []byte) error {
 		i.Version = string(v)
 	case tagDatabase:
 		return i.Database.decode(v)
+	case tagService:
+		if len(v) < 8 {
+			return errors.New("service is too short")
+		}
+		i.Service = binary.BigEndian.Uint64(v)
 	case tagStarted:
 		if len(v) < 8 {
 			return errors.New("start is too short")

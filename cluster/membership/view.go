@@ -47,6 +47,7 @@ type Member struct {
 	RolloutPercent  int // 0 to 100
 	Version         string
 	Database        Database
+	Service         uint64 // a hash of Config.Service; 0 for release 0.7
 }
 
 // View is an immutable list of the members, this node included.

@@ -9,6 +9,17 @@ import (
 // awaitInterval is how often a waiting node reads the sessions. A change in gossip wakes the node at once.
 const awaitInterval = 500 * time.Millisecond
 
+// GossipAddresses returns the addresses of the nodes that have a live session in this node's database.
+func (m *Monitor) GossipAddresses(ctx context.Context) (addresses []string) {
+	nodes, _ := m.read(ctx) // after a failure, the previous records serve as well
+	for _, n := range nodes {
+		if !n.Ended && n.Gossip != "" && n.Database == m.cfg.Members.View().Self().Database.ID {
+			addresses = append(addresses, n.Gossip)
+		}
+	}
+	return addresses
+}
+
 // AwaitOthers waits until this node has met another one in gossip, or no older node has a live session. Without this
 // wait, a node with a wrong secret or a blocked port would serve alone, and contend with the cluster for its
 // conversations. Call it once, after the first attempt to join, while Run is running.
@@ -56,5 +67,5 @@ func (m *Monitor) Problem() string {
 		return ""
 	}
 	return fmt.Sprintf("this node has met none of the nodes that use its database (%s): give it their CLUSTER_SECRET, GOSSIP_KEY and "+
-		"CLUSTER_LABEL, check GOSSIP_JOIN, and open TCP and UDP on GOSSIP_PORT", m.awaited)
+		"CLUSTER_LABEL, check their GOSSIP_ADVERTISE, and open TCP and UDP on GOSSIP_PORT", m.awaited)
 }

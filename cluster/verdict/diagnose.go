@@ -25,6 +25,7 @@ const (
 	Flags    = "flags"
 	Versions = "versions"
 	Stale    = "stale"
+	Pools    = "pools"
 )
 
 var problemKinds = []string{Died, Expired, Isolated, Paused, Settings}
@@ -71,7 +72,24 @@ func Diagnose(nodes []Node) (found []Finding) {
 	}
 	restarting := slices.ContainsFunc(nodes, func(n Node) bool { return isRestarting(n) && (n.Ended || !isIsolated(n, main)) })
 	found = append(found, compareSettings(serving, restarting)...)
-	return append(found, differences(serving)...)
+	return slices.Concat(found, differences(serving), CheckPools(live))
+}
+
+// CheckPools returns a note if the nodes together may open more connections than PostgreSQL accepts.
+func CheckPools(nodes []Node) []Finding {
+	wanted, allowed := 0, 0
+	for _, n := range nodes {
+		wanted, allowed = wanted+n.Connections, max(allowed, n.AllowedConnections)
+	}
+	if allowed == 0 || wanted <= allowed {
+		return nil
+	}
+	return []Finding{{
+		Kind: Pools,
+		Text: fmt.Sprintf("DATABASE_MAX_CONNECTIONS adds up to %d on %s, but PostgreSQL accepts only %d. "+
+			"Under load, a starting node or a backup may get no connection.", wanted, names(nodes), allowed),
+		Advice: "Lower DATABASE_MAX_CONNECTIONS, or raise max_connections and any CONNECTION LIMIT of the role or the database.",
+	}}
 }
 
 func expiry(n Node) Finding {

@@ -29,6 +29,10 @@ func node(name string, changes ...func(*Node)) Node {
 	return n
 }
 
+func pool(connections, allowed int) func(*Node) {
+	return func(n *Node) { n.Connections, n.AllowedConnections = connections, allowed }
+}
+
 func ended(n *Node)      { n.Ended, n.EndedAgo = true, time.Minute }
 func stopped(n *Node)    { n.Ended, n.NodeRecord.Report = true, "" }
 func leaving(n *Node)    { n.State = "leaving" }
@@ -102,6 +106,10 @@ func TestDiagnose(t *testing.T) {
 		},
 		"a drained node's settings":    {nodes: []Node{a, node("x", shortLived, leaving)}},
 		"a setting of a later release": {nodes: []Node{a, node("x", func(n *Node) { n.Settings["NEW"] = "1" })}},
+
+		"pools that fit":  {nodes: []Node{node("a", pool(20, 40)), node("b", pool(20, 40)), node("c", pool(20, 40), stopped)}},
+		"too large pools": {[]Node{node("a", pool(20, 37)), node("b", pool(20, 37))}, "pools", "adds up to 40 on a, b, but PostgreSQL accepts only 37"},
+		"behind a pooler": {nodes: []Node{node("a", pool(20, 0))}},
 
 		"flags":    {[]Node{a, node("b", func(n *Node) { n.RolloutPercent = 5 })}, "flags", "actors serve 5% on b"},
 		"versions": {[]Node{a, node("b", func(n *Node) { n.Version = "0.8.0" })}, "versions", "0.8.0 on b"},

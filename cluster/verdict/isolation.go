@@ -61,7 +61,7 @@ func isolation(n Node, main, live []Node) Finding {
 			wrong = append(wrong, name)
 		}
 	}
-	const network = "Open TCP and UDP on GOSSIP_PORT between the nodes, and check GOSSIP_JOIN and GOSSIP_ADVERTISE. "
+	const network = "Open TCP and UDP on GOSSIP_PORT between the nodes, and check GOSSIP_ADVERTISE. "
 	ownView := "See its side with: catbirdctl nodes --node https://" + n.Address
 	switch {
 	case len(wrong) > 0 && len(filter(live, func(other Node) bool { return other.Settings[wrong[0]] == n.Settings[wrong[0]] })) >= len(main):

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -34,7 +35,7 @@ type Members interface {
 	Subscribe() (changes <-chan struct{}, cancel func())
 }
 
-// Config configures a Monitor. All fields but Registerer are required.
+// Config configures a Monitor. All fields but Complete, OnMissedEvents and Registerer are required.
 type Config struct {
 	Store   persistence.Nodes
 	Members Members
@@ -45,7 +46,12 @@ type Config struct {
 	// Settings is this node's [Report.Settings].
 	Settings map[string]string
 	// Accepts is this node's [Report.Accepts].
-	Accepts    map[string][]string
+	Accepts map[string][]string
+	// Complete sets CutOff and the numbers of connections in this node's report. It must not block.
+	Complete func(*Report)
+	// OnMissedEvents is called every few seconds while the events of another node cannot reach this one. It must not block.
+	OnMissedEvents func()
+
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer // if nil, the metrics are not exported
 }
@@ -106,9 +112,18 @@ func (m *Monitor) Run(ctx context.Context) {
 		case <-timer.C:
 			nodes, _ := m.read(ctx) // after a failure, the previous records stay
 			m.save(ctx)
+			if m.cfg.OnMissedEvents != nil && slices.ContainsFunc(nodes, m.missesEventsOf) {
+				m.cfg.OnMissedEvents()
+			}
 			timer.Reset(max(minInterval, time.Duration(len(nodes))*intervalPerNode))
 		}
 	}
+}
+
+// missesEventsOf reports whether n serves clients, and does not publish on the channels that this node receives.
+func (m *Monitor) missesEventsOf(n Node) bool {
+	differs := func(name string) bool { return n.Settings[name] != m.cfg.Settings[name] }
+	return n.Reports && !n.Ended && !n.is(membership.Joining) && (n.CutOff || differs("REDIS_URL") || differs("CLUSTER_LABEL"))
 }
 
 // Check reads the reports, and returns the nodes with the findings about them. If the database does not respond, it
@@ -207,6 +222,10 @@ func (m *Monitor) report(now time.Time) (r Report, ok bool) {
 		Yielded: m.yielded && !m.met, PausedPercent: m.pauses.percent(now), Unseen: m.unseenLocked(view, now),
 	}
 	r.setMember(view.Self())
+	r.Gossip, r.Database = view.Self().GossipAddress, view.Self().Database.ID
+	if m.cfg.Complete != nil {
+		m.cfg.Complete(&r)
+	}
 	r.Restarting = now.Sub(m.stateSince) < rolloutGap || m.state != membership.Ready && now.Sub(m.stateSince) < restartTime
 	return r, m.records != nil
 }

@@ -33,6 +33,16 @@ type Report struct {
 	// Unseen has the nodes with a live session that are not in this node's gossip. The value is true if the node has
 	// been missing for longer than a start or a crash would explain.
 	Unseen map[string]bool `json:"unseen,omitempty"`
+	// Gossip is the node's gossip address. Database is the identity of its database, which shows that the report is
+	// not in a copy of that database.
+	Gossip   string `json:"gossip,omitempty"`
+	Database uint64 `json:"database,omitempty"`
+	// CutOff is true while the node cannot publish its events.
+	CutOff bool `json:"cutOff,omitempty"`
+	// Connections is how many connections to PostgreSQL the node may open. AllowedConnections is how many PostgreSQL
+	// accepts from all nodes together, or 0 if that is unknown.
+	Connections        int `json:"connections,omitempty"`
+	AllowedConnections int `json:"allowedConnections,omitempty"`
 }
 
 // Hidden begins the digest of a setting whose value is not shown.

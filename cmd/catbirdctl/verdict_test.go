@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"catbird/internal/ctxwait"
 	"catbird/server/status"
 	"catbird/test/harness"
@@ -30,13 +32,27 @@ const (
 // processes is a cluster whose nodes are processes.
 type processes struct {
 	*harness.Cluster
-	t *testing.T
+	t        *testing.T
+	database string
 }
 
 func startProcesses(t *testing.T, env ...string) processes {
-	env = append(env, "DATABASE_URL="+servers.Postgres(t), "DATABASE_MAX_CONNECTIONS=5", "REDIS_URL="+servers.Redis(t),
+	database := servers.Postgres(t)
+	env = append(env, "DATABASE_URL="+database, "DATABASE_MAX_CONNECTIONS=5", "REDIS_URL="+servers.Redis(t),
 		"ENABLE_ACTOR_SYSTEM=true", "DATA_DIR="+t.TempDir())
-	return processes{harness.StartProcesses(t, harness.Config{Env: env, LogDir: t.ArtifactDir()}), t}
+	return processes{harness.StartProcesses(t, harness.Config{Env: env, LogDir: t.ArtifactDir()}), t, database}
+}
+
+func (p processes) execSQL(sql string) {
+	p.t.Helper()
+	conn, err := pgx.Connect(p.t.Context(), p.database)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	defer conn.Close(p.t.Context())
+	if _, err := conn.Exec(p.t.Context(), sql); err != nil {
+		p.t.Fatal(err)
+	}
 }
 
 func (p processes) launch(name string, env ...string) *harness.Node {
@@ -203,6 +219,11 @@ func TestStatusFindsEachFault(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer firewall.Close()
+	// The addresses in the reports must lead to the firewall too.
+	p.execSQL(`CREATE FUNCTION block() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+			NEW.report = regexp_replace(NEW.report, '"gossip":"[^"]*"', '"gossip":"` + firewall.Addr().String() + `"'); RETURN NEW; END $$;
+		CREATE TRIGGER block BEFORE UPDATE ON catbird_sessions FOR EACH ROW EXECUTE FUNCTION block();
+		UPDATE catbird_sessions SET report = report`)
 	began := time.Now()
 	wrong := p.launch("wrong", "CLUSTER_SECRET="+wrongSecret)
 	blocked := p.launch("blocked", "GOSSIP_JOIN="+firewall.Addr().String())
@@ -218,6 +239,7 @@ func TestStatusFindsEachFault(t *testing.T) {
 	}
 	p.stop("wrong")
 	p.stop("blocked")
+	p.execSQL("DROP TRIGGER block ON catbird_sessions")
 
 	t.Log("a node can connect to the others, but its own gossip port is blocked")
 	dropped, err := new(net.ListenConfig).ListenPacket(t.Context(), "udp", firewall.Addr().String())
@@ -265,12 +287,25 @@ func TestStatusFindsEachFault(t *testing.T) {
 	p.expectListed(a, "c", "ready", "paused")
 }
 
+func TestStatusComparesThePoolsWithTheServer(t *testing.T) {
+	tier.More(t)
+	t.Parallel()
+	p := startProcesses(t)
+	p.execSQL(`DO $$ BEGIN EXECUTE format('ALTER DATABASE %I CONNECTION LIMIT 9', current_database()); END $$`)
+	single, err := p.Start(t.Context(), harness.NodeConfig{Name: "single", Env: []string{"REDIS_URL=", "DATABASE_MAX_CONNECTIONS=10"}})
+	p.must(single, err)
+	p.expect(time.Now(), []*harness.Node{single}, exitOK, "^note: DATABASE_MAX_CONNECTIONS adds up to 10 on single, but PostgreSQL accepts only 9")
+	p.stop("single")
+	nodes := []*harness.Node{p.start("a"), p.start("b")}
+	p.expect(time.Now(), nodes, exitOK, "^note: DATABASE_MAX_CONNECTIONS adds up to 10 on a, b, but PostgreSQL accepts only 9.*max_connections")
+}
+
 func TestReadinessBesideAWrongNode(t *testing.T) {
 	t.Parallel()
 	p := startProcesses(t, "LEASE_TTL=1m")
 	const secret = "CLUSTER_SECRET=" + wrongSecret
 
-	t.Log("a new cluster starts, although its first two nodes do not find each other, and a wrong node is the oldest")
+	t.Log("a new cluster starts, although a wrong node is the oldest")
 	p.start("wrong", secret)
 	a := p.launch("a")
 	p.awaitWaiting(a, "wrong")

@@ -65,7 +65,7 @@ type Cluster struct {
 	GossipHost         string   `name:"gossip-host" env:"GOSSIP_HOST" default:"0.0.0.0" help:"Address on which gossip listens."`
 	GossipPort         int      `name:"gossip-port" env:"GOSSIP_PORT" default:"7946" help:"UDP and TCP port of gossip."`
 	GossipAdvertise    string   `name:"gossip-advertise" env:"GOSSIP_ADVERTISE" help:"Address at which other nodes reach this one. If empty, an address of this machine."`
-	GossipJoin         []string `name:"gossip-join" env:"GOSSIP_JOIN" help:"Nodes to join: host:port, separated by commas. A DNS name stands for all its addresses."`
+	GossipJoin         []string `name:"gossip-join" env:"GOSSIP_JOIN" help:"Nodes to join: host:port, separated by commas. A DNS name stands for all its addresses. A node also joins the nodes that it finds in its database."`
 	GossipKey          Secret   `name:"gossip-key" env:"GOSSIP_KEY" help:"Encryption key of gossip: 16, 24 or 32 bytes in base64. With several, separated by commas, all decrypt and the first one encrypts. If empty, it is derived from CLUSTER_SECRET."`
 	Label              string   `name:"cluster-label" env:"CLUSTER_LABEL" default:"catbird" help:"Name of the cluster. It separates clusters that share a network or Redis."`
 	Secret             Secret   `name:"cluster-secret" env:"CLUSTER_SECRET" help:"Authenticates nodes and operators: 32 random bytes in base64, as printed by catbirdctl secret. With several, separated by commas, all are accepted and the first one is used. Required with REDIS_URL or GOSSIP_JOIN. If empty, a single node creates one in DATA_DIR/secrets."`

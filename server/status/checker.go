@@ -51,6 +51,9 @@ func (c *Checker) Run(ctx context.Context) (r Report) {
 	var serving bool
 	if err == nil && state.Checks.Redis != "not configured" {
 		cluster, serving = checkCluster(ctx, node, state)
+	} else if err == nil {
+		v, _ := node.Cluster(ctx) // the verdict of a single node has only notes
+		cluster = verdictFindings(v.Findings)
 	}
 	var refusal *admin.Error
 	switch {

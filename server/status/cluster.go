@@ -18,14 +18,7 @@ func checkCluster(ctx context.Context, node *admin.Client, entry admin.Status) (
 	if err != nil {
 		return []Finding{problem("cluster", "The nodes cannot be listed: %v.", err).advise("The log may say why: {log}")}, false
 	}
-	for _, f := range v.Findings {
-		state := Note
-		if f.Problem {
-			state = Problem
-		}
-		found = append(found, Finding{Check: "cluster", State: state, Text: f.Text, Advice: f.Advice, topic: f.Kind + " " + f.Node})
-	}
-	found = append(found, checkRollback(v.Members)...)
+	found = append(verdictFindings(v.Findings), checkRollback(v.Members)...)
 	ready := 0
 	for _, m := range v.Members {
 		switch m.State {
@@ -50,6 +43,17 @@ func checkCluster(ctx context.Context, node *admin.Client, entry admin.Status) (
 		found = slices.Insert(found, 0, ok("cluster", "The cluster has %s.", Count(ready, "ready node")))
 	}
 	return found, ready > 0
+}
+
+func verdictFindings(verdict []admin.Finding) (found []Finding) {
+	for _, f := range verdict {
+		state := Note
+		if f.Problem {
+			state = Problem
+		}
+		found = append(found, Finding{Check: "cluster", State: state, Text: f.Text, Advice: f.Advice, topic: f.Kind + " " + f.Node})
+	}
+	return found
 }
 
 // checkRollback returns a note if a rollback keeps actors off on all members. If only some members have actors off, the
