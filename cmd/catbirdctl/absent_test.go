@@ -11,6 +11,9 @@ import (
 	"catbird/test/servers"
 )
 
+// isolated keeps a node out of the others' gossip.
+func isolated(c *config.Config) { c.Cluster.Label = "isolated" }
+
 // The nodes a and b have sessions, but never meet c and d in gossip.
 func TestCommandsReachOrNameEveryNode(t *testing.T) {
 	database, redis := harness.ShortLease(harness.Postgres(servers.Postgres(t))), servers.Redis(t)
@@ -53,7 +56,7 @@ func TestCommandsReachOrNameEveryNode(t *testing.T) {
 	}
 
 	t.Log("an isolated node can be reached")
-	b := harness.StartUnready(t, database, harness.Actors(true), harness.InCluster("b", redis))
+	b := harness.StartUnready(t, database, harness.Actors(true), harness.InCluster("b", redis), isolated)
 	await(`\nb +joining`)
 	expect("nodes", exitOK, "run: catbirdctl status")
 	expect("settings", exitOK, `NODE_NAME +b +b\n`, `MAX_MEMBERS +all`)

@@ -125,7 +125,7 @@ func TestAnIsolatedNodeIsNotTheLastReadyOne(t *testing.T) {
 	database, redis := harness.Postgres(servers.Postgres(t)), servers.Redis(t)
 	a := harness.Start(t, database, harness.InCluster("a", redis))
 	runAt(t, a, "drain a --force", exitOK) // so that b does not wait for it
-	b := harness.Start(t, database, harness.InCluster("b", redis))
+	b := harness.Start(t, database, harness.InCluster("b", redis), isolated)
 	runAt(t, a, "drain a --undo", exitOK)
 	runAt(t, a, "drain b", exitOK, "b is leaving")
 	expectReadiness(t, b, http.StatusServiceUnavailable)
