@@ -2,7 +2,7 @@
 // Carol's PDS is down, and her app is open.
 import assert from 'node:assert/strict'
 import { describe, test, type TestContext } from 'node:test'
-import type { Conversation, Identity, Timeline } from '@catbird/client'
+import type { Conversation, Identity, Options, Timeline } from '@catbird/client'
 import {
   assertTexts,
   cluster,
@@ -34,7 +34,7 @@ async function assertReceives(sender: Conversation, reader: Conversation, ...ear
 }
 
 /** Opens a new device of the account, which follows its bookmark. */
-async function newPhone(t: TestContext, { did }: Client, id: string, options = { identity }) {
+async function newPhone(t: TestContext, { did }: Client, id: string, options: Partial<Options> = { identity }) {
   const phone = await open(t, { did, deviceId: 'phone', ...options })
   await reaches(phone, id, 'active')
   const chat = phone.conversation(id)
@@ -157,6 +157,37 @@ async function withoutCarol(t: TestContext) {
   return { alice, aliceChat, carol, dave, phone, chat, id }
 }
 
+/** Like withoutCarol(), in a plain group of Alice. There, a message waits five minutes for a lookup. */
+async function plainWithoutCarol(t: TestContext) {
+  const plain = { protection: 'off' } as const
+  const [alice, carol, dave] = await Promise.all([open(t, plain), open(t, plain), open(t, plain)])
+  const aliceChat = await alice.create({ members: [carol.did, dave.did] })
+  await Promise.all([joined(carol, aliceChat.id), joined(dave, aliceChat.id)])
+  await Promise.all([carol.close(), dave.close()])
+  unreachable.add(carol.did)
+  const { chat } = await newPhone(t, dave, aliceChat.id, plain)
+  const waiting = setInterval(() => shiftClock(t, chat.info.unreachable ? 0 : 30_000), 200)
+  await sendAtLast(t, chat, 'one').finally(() => clearInterval(waiting))
+  assert.deepEqual([chat.info.protected, chat.info.unreachable], [false, [carol.did]])
+  return { aliceChat, carol, chat }
+}
+
+/** Accepts the new invitation of an account that was removed, and checks that its device gets no earlier message. */
+async function assertStartsAnew(sender: Conversation, client: Client): Promise<void> {
+  const { id } = sender
+  await until(
+    client,
+    'change',
+    () => client.conversation(id).info.status === 'active' && !client.conversation(id).info.accepted,
+  )
+  const reader = await joined(client, id)
+  for (const text of ['welcome', 'end']) {
+    await sender.send(text)
+    await texts(reader, text)
+  }
+  await assertTexts(reader, 'welcome', 'end')
+}
+
 describe('a device that nobody has attested, and that is dropped during an outage,', () => {
   for (const hasWritten of [true, false]) {
     test(`gets a direct chat whose partner has ${hasWritten ? 'removed a lost device' : 'only read'}`, async t => {
@@ -235,19 +266,70 @@ describe('a device that nobody has attested, and that is dropped during an outag
     await showsMessages(back, 'before', 'one', '(deleted)', 'end')
   })
 
-  test('gets unasked only what was sent after the last new key, and keeps its gap for the rest', async t => {
-    const { alice, carol, chat, id } = await withoutCarol(t)
-    const early = await chat.post('early')
-    const tablet = await joined(await open(t, { did: alice.did, deviceId: 'tablet' }), id)
+  test('gets what was sent before a new device and a new member joined, who get none of it', async t => {
+    const { alice, aliceChat, carol, chat, id } = await withoutCarol(t)
+    const early = await chat.post('the key safe is 4711')
+    await chat.edit(early, 'early')
+    const tablet = await open(t, { did: alice.did, deviceId: 'tablet' })
+    const tabletChat = await joined(tablet, id)
+    await chat.send('middle')
+    const erin = await open(t)
+    await aliceChat.add(erin.did)
+    const erinChat = await joined(erin, id)
     await chat.send('late')
     unreachable.clear()
     const back = (await open(t, carol.options)).conversation(id)
-    await assertTexts(back, 'before', 'late')
+    await texts(back, 'late')
     await chat.send('end')
-    await assertTexts(back, 'before', 'late', 'end')
-    await assertTexts(tablet, 'late', 'end')
-    assert.deepEqual(gapsOf(back), ['keysLost'])
-    assert.deepEqual((await chat.offerAgain()).ids, [early])
+    await showsMessages(back, 'before', 'one', 'early (edited)', 'middle', 'late', 'end')
+    await assertTexts(tabletChat, 'middle', 'late', 'end')
+    await assertTexts(erinChat, 'late', 'end')
+    await showsMessages(aliceChat, 'before', 'one', 'early (edited)', 'middle', 'late', 'end')
+    assert.deepEqual([aliceChat, erinChat].flatMap(gapsOf), [])
+    assert.deepEqual(gapsOf(tabletChat), ['newDevice'])
+    // The tablet still lacks the message, and Carol no longer does.
+    assert.deepEqual((await chat.offerAgain([early])).mayLack, [alice.did])
+
+    await chat.delete(early)
+    await showsMessages(back, 'before', 'one', '(deleted)', 'middle', 'late', 'end')
+  })
+
+  test('closes its gap with sealed copies, which devices of the previous release ignore', long, async t => {
+    const released = await importClient(releasedUrl())
+    const { alice, carol, chat, id } = await withoutCarol(t)
+    const { did } = alice
+    const options = { service: cluster.url, did, deviceId: 'tablet', token: () => cluster.token(did), identity }
+    const tablet = await released.Catbird.open({ ...options, store: released.memoryStore() })
+    t.after(() => tablet.close())
+    const tabletChat = await joined(tablet, id)
+    await chat.post('two')
+    await joined(await open(t, { did, deviceId: 'watch' }), id)
+    unreachable.clear()
+    const back = await open(t, carol.options)
+    await texts(back.conversation(id), 'two')
+    await chat.send('end')
+    await assertTexts(back.conversation(id), 'before', 'one', 'two', 'end')
+    assert.deepEqual(gapsOf(back.conversation(id)), [])
+    await assertTexts(tabletChat, 'two', 'end')
+    assert.deepEqual(gapsOf(tabletChat), ['newDevice'])
+  })
+
+  test('gets the messages of a plain group, from every sender', async t => {
+    const { aliceChat, carol, chat } = await plainWithoutCarol(t)
+    await aliceChat.send('two')
+    await texts(chat, 'two')
+    const back = await open(t, carol.options)
+    await until(back, 'change', () => gapsOf(back.conversation(chat.id)).includes('keysLost'))
+    await assertRepaired(chat, back, 'one', 'two')
+  })
+
+  test('gets nothing of a plain group from which its account was removed meanwhile', async t => {
+    const { aliceChat, carol, chat } = await plainWithoutCarol(t)
+    await aliceChat.remove(carol.did)
+    await chat.send('about Carol')
+    unreachable.clear()
+    await aliceChat.add(carol.did)
+    await assertStartsAnew(chat, await open(t, carol.options))
   })
 
   test('gets nothing from before its account was removed and added again', async t => {
@@ -263,18 +345,7 @@ describe('a device that nobody has attested, and that is dropped during an outag
     await chat.send('about Carol')
     unreachable.clear()
     await chat.add(carol.did)
-    const back = await open(t, carol.options)
-    await until(
-      back,
-      'change',
-      () => back.conversation(id).info.status === 'active' && !back.conversation(id).info.accepted,
-    )
-    const carolChat = await joined(back, id)
-    for (const text of ['welcome', 'end']) {
-      await chat.send(text)
-      await texts(carolChat, text)
-    }
-    await assertTexts(carolChat, 'welcome', 'end')
+    await assertStartsAnew(chat, await open(t, carol.options))
   })
 })
 

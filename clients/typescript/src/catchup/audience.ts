@@ -1,20 +1,17 @@
-// Records who has joined after which message, and which members may lack the account's messages. A device that has lost
-// its store stays listed, so only a reply from a member shows that a message has reached that member.
-import { toBase64 } from '../base/bytes.js'
+// Records which members may lack the account's messages. A device that has lost its store stays listed, so only
+// a reply from a member shows that a message has reached that member.
 import type { MessageRow } from '../content/fold.js'
 import { traitsOf } from '../content/kinds.js'
 import { meaningOf } from '../content/meaning.js'
 import type { MessagesView } from '../messages/messages.js'
 import type { Group, Leaf } from '../mls/engine.js'
-import { shortKey } from '../mls/header.js'
-import { accountsOf, both, minus } from '../protection/extension.js'
-import { readersOf } from '../state/epochs.js'
-import { listedIn } from '../state/info.js'
-import type { Audience } from '../state/messagefields.js'
+import type { Header } from '../mls/header.js'
+import { accountsOf, minus } from '../protection/extension.js'
+import type { Lack } from '../state/messagefields.js'
 import { patchCatchup, type Patch } from '../state/patch.js'
 import { noteRecipients } from '../state/sharing.js'
 import type { Item, Snapshot } from '../state/snapshot.js'
-import { accountsIn } from '../state/turnover.js'
+import { holderOf, holderOfLeaf, openSpans, spansAfter } from './spans.js'
 
 /** The most messages and edits that are recorded as missing for one account. */
 export const MAX_LACKED = 500
@@ -31,24 +28,20 @@ const MAX_ACCOUNTS = 250
 const GROUP = { ms: 14 * 86_400_000, messages: 5000, atOnce: MAX_AT_ONCE, copies: MAX_COPIES }
 const DIRECT = { ms: Infinity, messages: 2 * MAX_LACKED, atOnce: MAX_LACKED, copies: Infinity }
 
-type Lack = Audience['lacking'][number]
-
 export const isDirect = ({ info }: Snapshot) => info.directWith !== undefined
 
 export const limitsOf = (snapshot: Snapshot) => (isDirect(snapshot) ? DIRECT : GROUP)
-
-export const audienceIn = ({ audience }: Snapshot): Audience => audience ?? { joined: [], dropped: [], lacking: [] }
 
 /**
  * Returns the messages that each member may lack. It leaves out members whom a copy would not reach now, and the messages
  * that a device which has returned gets automatically.
  */
-export function lacksIn({ audience, away = [], info }: Snapshot): Lack[] {
-  if (!audience?.lacking.length || info.status !== 'active') return []
+export function lacksIn({ lacking, spans, info }: Snapshot): Lack[] {
+  if (!lacking?.length || info.status !== 'active') return []
   const reached = minus(info.members, [...(info.unreachable ?? []), ...(info.unconfirmed?.members ?? [])])
-  return audience.lacking.flatMap(lack => {
-    const back = away.filter(({ did, backAt }) => did === lack.did && backAt !== undefined)
-    const owed = Math.min(...back.map(({ from }) => from))
+  const back = spans.filter(({ owed, to }) => owed !== undefined && to === undefined)
+  return lacking.flatMap(lack => {
+    const owed = Math.min(...back.map(span => (span.did === lack.did ? (span.owed ?? 0) : Infinity)))
     const positions = owed === Infinity ? lack.positions : lack.positions.filter(at => at < owed)
     return reached.includes(lack.did) && positions.length > 0 ? [{ ...lack, positions }] : []
   })
@@ -68,13 +61,13 @@ export const lackingAny = (snapshot: Snapshot, wanted: number[]): string[] =>
  * Returns a patch that stops recording the messages at `settled`, by default all, as missing. The records of the
  * accounts in `except` stay, because they have not received the messages.
  */
-export function settleLacks({ audience }: Snapshot, settled?: number[], except: string[] = []): Patch {
-  if (!audience?.lacking.length) return []
-  const lacking = audience.lacking.flatMap(lack => {
+export function settleLacks({ lacking: before }: Snapshot, settled?: number[], except: string[] = []): Patch {
+  if (!before?.length) return []
+  const lacking = before.flatMap(lack => {
     const positions = lack.positions.filter(at => except.includes(lack.did) || settled?.includes(at) === false)
     return positions.length > 0 ? [{ ...lack, positions }] : []
   })
-  return patchCatchup({ audience: { ...audience, lacking } })
+  return patchCatchup({ lacking })
 }
 
 /**
@@ -110,47 +103,28 @@ function withLack(all: Lack[], { did, positions, at }: Lack): Lack[] {
   return [...all.filter(lack => lack !== known), { did, positions: merged, at }].slice(-MAX_ACCOUNTS)
 }
 
-/** Returns the other members before and after a commit. In a plain group, members without a device are missing. */
-function membersAround(current: Snapshot, next: Group, self: string): [before: string[], after: string[]] {
-  const { group, info, deviceless = [] } = current
-  const seen = group ? accountsIn(group, self) : [...readersOf(current).map(([did]) => did), ...deviceless]
-  if (info.directWith === undefined) return [seen, minus(accountsIn(next, self), [self])]
-  return [group?.extension ? seen : listedIn(current), [info.directWith]]
-}
-
-/** Returns the patch for the next epoch. */
+/** Returns the patch for the next epoch. `commit` is as in spansAfter(). */
 export async function noteAudience(
   messages: MessagesView,
   next: Group,
+  commit: Header | undefined,
   isRejected: (leaf: Leaf) => Promise<boolean>,
 ): Promise<Patch> {
   const { current, self } = messages.state
-  const { group, info, seq } = current
+  const spans = spansAfter(current, next, self, commit)
   // A device that is opened only to read a notification has no index, and makes no offer.
-  if ((!group && info.messageCount === 0) || !messages.index) return []
-  const before = audienceIn(current)
-  if (next.peers === group?.peers && before.lacking.length === 0 && !isDirect(current)) return []
-  const [earlier, members] = membersAround(current, next, self)
-  const staying = new Set(both(members, earlier))
-  const keyOf = (leaf: Leaf) => toBase64(leaf.signatureKey)
-  const had = new Set(readersOf(current).flatMap(([, , keys = []]) => keys.map(([key]) => key)))
-  const has = new Set(next.peers.map(keyOf))
-
-  const joined = before.joined.filter(([did]) => staying.has(did))
-  for (const did of members) if (!staying.has(did)) joined.push([did, info.messageCount, seq])
-  const dropped = new Map(before.dropped)
-  for (const leaf of group?.peers ?? [])
-    if (staying.has(leaf.did) && !has.has(keyOf(leaf))) dropped.set(shortKey(leaf), info.messageCount)
+  if (!messages.index || (spans === current.spans && !current.lacking?.length)) return patchCatchup({ spans })
+  const [before, after] = [openSpans(current.spans), openSpans(spans)]
+  const stays = ({ did }: { did: string }) =>
+    before.has(holderOf({ did })) && before.get(holderOf({ did })) === after.get(holderOf({ did }))
   const oldest = messages.state.now() - limitsOf(current).ms
-  let lacking = before.lacking.filter(({ did, at }) => staying.has(did) && at > oldest)
-  const newLeaves = next.peers.filter(leaf => staying.has(leaf.did) && !had.has(keyOf(leaf)))
+  let lacking = current.lacking?.filter(lack => stays(lack) && lack.at > oldest) ?? []
+  const newLeaves = next.peers.filter(leaf => stays(leaf) && !before.has(holderOfLeaf(leaf)))
   for (const leaf of newLeaves) {
-    const start = Math.max(joined.find(([did]) => did === leaf.did)?.[1] ?? 0, dropped.get(shortKey(leaf)) ?? 0)
-    dropped.delete(shortKey(leaf))
+    const dropped = current.spans.findLast(span => holderOf(span) === holderOfLeaf(leaf))
+    const start = Math.max(after.get(holderOf({ did: leaf.did }))?.from ?? 0, dropped?.to ?? 0)
     const lack = await unansweredBy(messages, leaf.did, start)
     if (lack.positions.length > 0 && !(await isRejected(leaf))) lacking = withLack(lacking, lack)
   }
-  const audience = { joined, dropped: [...dropped].slice(-MAX_ACCOUNTS), lacking }
-  const hasChanged = JSON.stringify(audience) !== JSON.stringify(before)
-  return [hasChanged && patchCatchup({ audience }), group && noteRecipients(accountsOf(newLeaves))]
+  return [patchCatchup({ spans, lacking }), current.group && noteRecipients(accountsOf(newLeaves))]
 }

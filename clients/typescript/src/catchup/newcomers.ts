@@ -4,11 +4,10 @@ import type { MessageRow } from '../content/fold.js'
 import { sentAt } from '../content/meaning.js'
 import type { Scrollback } from '../messages/scrollback.js'
 import { locate } from '../messages/indexer.js'
-import { minus } from '../protection/extension.js'
-import { readersOf } from '../state/epochs.js'
+import { accountsOf, minus } from '../protection/extension.js'
 import type { Item } from '../state/snapshot.js'
 import { accountsIn } from '../state/turnover.js'
-import { audienceIn } from './audience.js'
+import { membersIn } from './spans.js'
 
 /** The first version of a message, in the conversation or a predecessor. */
 export interface Original {
@@ -28,7 +27,7 @@ export async function findOriginal(scrollback: Scrollback, id: string): Promise<
 
 function membersOf({ state: { current }, did }: Scrollback): string[] {
   if (current.group) return accountsIn(current.group, did)
-  return current.readers.length > 0 ? readersOf(current).map(([reader]) => reader) : current.info.members
+  return current.spans.length > 0 ? accountsOf(membersIn(current)) : current.info.members
 }
 
 /**
@@ -45,7 +44,9 @@ export function newcomersSince(
   // A message that was held is stored later than it was sent.
   const isBefore = (from: number, seq: number) =>
     offset === undefined ? position < from || (item.late === true && item.seq <= seq) : item.seq <= seq
-  const seen = audienceIn(owner.state.current).joined.flatMap(([did, from, seq]) => (isBefore(from, seq) ? [did] : []))
+  const seen = accountsOf(
+    membersIn(owner.state.current).filter(({ from, seq }) => seq !== undefined && isBefore(from, seq)),
+  )
   const earlier = isWitnessed
     ? membersOf(owner)
     : (listed ?? []).flatMap(({ did, joinedAt }) => (Date.parse(joinedAt) <= sentAt(item) ? [did] : []))

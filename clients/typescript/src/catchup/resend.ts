@@ -6,12 +6,14 @@ import { hasExpired, idOf, meaningOf } from '../content/meaning.js'
 import type { Scrollback } from '../messages/scrollback.js'
 import { MAIN } from '../messages/rows.js'
 import type { TaskContext } from '../messages/taskcontext.js'
+import type { Leaf } from '../mls/engine.js'
 import type { Summary } from '../model/internal.js'
 import type { CopyOffer } from '../model/types.js'
 import { union } from '../protection/extension.js'
 import type { Item, Queued } from '../state/snapshot.js'
-import { audienceIn, isDirect, lackingAny, lacksIn, limitsOf, MAX_LACKED, mayBeCopied, versionsOf } from './audience.js'
+import { isDirect, lackingAny, lacksIn, limitsOf, MAX_LACKED, mayBeCopied, versionsOf } from './audience.js'
 import { findOriginal, newcomersSince } from './newcomers.js'
+import { membersIn } from './spans.js'
 
 /** Describes one of this account's messages, or returns undefined if the timeline no longer shows it. */
 export async function findOwn(scrollback: Scrollback, id: string) {
@@ -90,7 +92,7 @@ export async function hasIrreplaceable({ rows, did, state }: Scrollback): Promis
   if (imports.end > imports.first) return true
   const authors = status === 'removed' || status === 'replaced' ? [] : members.filter(member => member !== did)
   const since = state.now() - limitsOf(state.current).ms
-  const lastJoin = audienceIn(state.current).joined.at(-1)?.[1] ?? 0
+  const lastJoin = Math.max(0, ...membersIn(state.current).map(({ from }) => from))
   let newer = 0
   for await (const { row } of rows.walk(MAIN, rows.count(MAIN) - 1, -1)) {
     if (row.kind !== 'message' || row.erased || row.expiresAt !== undefined) continue
@@ -109,6 +111,8 @@ export interface Copy {
   position: number
   item: Item
   standIn?: Item
+  /** The only leaves that may open it, if the group has others that must not. */
+  sealedFor?: Leaf[]
 }
 
 /**

@@ -20,7 +20,7 @@ import type { DeviceKey } from '../mls/engine.js'
 import { both, minus } from '../protection/extension.js'
 import { notSharing, sharesHistory } from '../protection/extras.js'
 import { membersIn } from '../protection/grants.js'
-import { changeRecipients, noteFetched, settleShare, skipRecipients } from '../state/sharing.js'
+import { changeRecipients, noteFetched, owedIn, skipRecipients } from '../state/sharing.js'
 import type { Item, Recipient } from '../state/snapshot.js'
 import { rosterIn, shownInfo } from '../state/standing.js'
 import { inviteesOf } from '../timeline/listed.js'
@@ -33,7 +33,7 @@ import type { Actors } from './actors.js'
 const QUIET_MS = 500
 const RETRY_MS = 60_000
 /** How long a recipient stays at each step. The adder's device gets time to share, and an invitee's share can expire. */
-const STEP_MS = { added: 15_000, due: -Infinity, served: 1000 * LIFETIME_SECONDS, offered: Infinity }
+const STEP_MS = { owed: Infinity, added: 15_000, due: -Infinity, served: 1000 * LIFETIME_SECONDS, offered: Infinity }
 /** The app can read between two portions of a share. The first has the pins, the polls and a screen of messages. */
 const PORTION = 75
 const CONCURRENT_LOOKUPS = 8
@@ -50,7 +50,7 @@ interface Job {
   /** The additions that the app has asked for, and that are not done. */
   adding: number
   /** The last list of accounts that wait for a share, and when it counts as complete. */
-  owed?: { dids: string[]; quietAt: number }
+  owed?: { dids: string; quietAt: number }
   /** The shares to fetch again, by position. `held` is the number of messages that the device held at the last attempt. */
   retries: Map<number, { failures: number; undecided: number; at: number; held: number }>
 }
@@ -82,9 +82,9 @@ export class Shares {
 
   /** Must be called when a conversation has changed. */
   review(convoId: string): void {
-    const { owedShare, unfetched, recipients } = this.actors.snapshotOf(convoId) ?? {}
+    const { unfetched, recipients } = this.actors.snapshotOf(convoId) ?? {}
     if (this.#isRunning && unfetched?.length) this.#jobOf(convoId).fetching.wake()
-    if (this.#isRunning && [owedShare, recipients].some(list => list?.length)) this.#jobOf(convoId).task.wake()
+    if (this.#isRunning && recipients?.length) this.#jobOf(convoId).task.wake()
   }
 
   /** Keeps the next share back until an addition has ended, so that several batches get only one. */
@@ -159,10 +159,11 @@ export class Shares {
   }
 
   async #sendOwed(actor: Actor, job: Job): Promise<void> {
-    const { owedShare: dids = [], outbox, info } = actor.state.current
+    const { outbox, info } = actor.state.current
     // A member without a device in the group could not read the message that announces the share.
-    const due = minus(dids, info.unreachable ?? [])
+    const due = minus(owedIn(actor.state.current), info.unreachable ?? [])
     if (due.length === 0) return
+    const dids = due.join()
     const isAdding = job.adding > 0 || outbox.some(({ kind }) => kind === 'add')
     if (job.owed?.dids !== dids || isAdding) job.owed = { dids, quietAt: performance.now() + QUIET_MS }
     const wait = job.owed.quietAt - performance.now()
@@ -176,7 +177,10 @@ export class Shares {
       const to = both(due, now.members)
       if (sharesHistory(now) && now.status === 'active' && to.length > 0) await this.#send(actor, to)
     })
-    await actor.update(current => settleShare(current, due))
+    const isSettled = ({ did, step }: Recipient) => step === 'owed' && due.includes(did)
+    await actor.update(() =>
+      changeRecipients(all => all.map(one => (isSettled(one) ? { ...one, step: 'added' } : one))),
+    )
   }
 
   /**
@@ -186,9 +190,9 @@ export class Shares {
   async #checkRecipients(actor: Actor, { task }: Job): Promise<void> {
     const { state } = actor
     const findDue = () => {
-      const { recipients = [], owedShare = [], info } = state.current
+      const { recipients = [], info } = state.current
       if (info.status !== 'active') return []
-      const waiting = new Set([...owedShare, ...(info.unreachable ?? [])])
+      const waiting = new Set(info.unreachable)
       const left = ({ did, at, step }: Recipient) => (waiting.has(did) ? Infinity : at + STEP_MS[step] - state.now())
       const next = Math.min(...recipients.map(left).map(ms => (ms > 0 ? ms : RETRY_MS)))
       if (next < Infinity) task.wakeWithin(Math.min(next, STEP_MS.served))

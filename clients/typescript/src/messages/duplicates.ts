@@ -7,6 +7,9 @@ import type { MessagesView } from './messages.js'
 
 const MAX_MARKS = 20
 
+/** `sealedFor` is as in the entry's header. */
+type Repetition = Mark & { sealedFor?: string[] }
+
 /** Identifies a message by its id or, in a store of version 1, by the time when it was first sent. */
 export const duplicateKey = (sender: string, id: string | number) => `${sender} ${String(id)}`
 
@@ -17,7 +20,7 @@ export const keyOf = ({ sender, id, createdAt }: Omit<Item, 'data'>) =>
 const marksKey = async (convoId: string, key: string) => `copies/${convoId}/${(await sha256(toUtf8(key))).slice(0, 32)}`
 
 /** Returns the entries of a message and of its repetitions. */
-export async function marksOf(records: Records, convoId: string, item: Item): Promise<Mark[]> {
+export async function marksOf(records: Records, convoId: string, item: Item): Promise<Repetition[]> {
   const later = await records.get<Mark[]>(await marksKey(convoId, keyOf(item)))
   return [{ seq: item.seq, createdAt: item.createdAt }, ...(later ?? [])]
 }
@@ -54,7 +57,12 @@ export async function repetitionKeysOf(records: Records, messages: MessagesView)
 }
 
 /** Records the log entry `mark` as a repetition. `message` is the result of duplicateKey(). */
-export async function addRepetition(records: Records, convoId: string, message: string, mark: Mark): Promise<void> {
+export async function addRepetition(
+  records: Records,
+  convoId: string,
+  message: string,
+  mark: Repetition,
+): Promise<void> {
   const key = await marksKey(convoId, message)
   const known = await records.get<Mark[]>(key)
   const count = (await records.get<number>(countKey(convoId))) ?? 0

@@ -11,7 +11,7 @@ import { mayHaveMissed } from '../state/review.js'
 import { holeGap, noteMissing } from './gaps.js'
 import { lazily, patchTrails, type Patch } from '../state/patch.js'
 import type { Snapshot } from '../state/snapshot.js'
-import { hasDisappeared, hasSubject, isDeleted, resumeTrail } from './trail.js'
+import { hasDisappeared, hasSubject, isDeleted, skipNumbers } from './trail.js'
 
 const MAX_SENDERS = 200
 const MAX_RANGES = 8
@@ -47,7 +47,8 @@ function including(ranges: Range[], numbers: number[]): Range[] {
 export function entered(before: Snapshot, epoch: number, commit?: Uint8Array): Patch {
   const stayed = commit && replacesLeaf(commit) ? before.heard : undefined
   const heard = { senders: [], waiting: [], ...stayed, since: Math.min(epoch, stayed?.since ?? epoch) }
-  return [patchTrails({ heard }), resumeTrail(before)]
+  // The device's earlier group may have been lost, or made up.
+  return [patchTrails({ heard }), skipNumbers(before, Date.now())]
 }
 
 /** The device has processed the commit that removes it, and is owed nothing until it enters again. */

@@ -22,7 +22,7 @@ const HISTORY_PAGE_BYTES = 16 << 20
 export type Location = Pick<Source, 'position' | 'offset'>
 
 /** What code outside the conversation's task can use. */
-export type MessagesView = Pick<Messages, 'state' | 'index' | 'read' | 'erase' | 'page'>
+export type MessagesView = Pick<Messages, 'state' | 'index' | 'read' | 'erase' | 'page' | 'redelivered'>
 
 /** The stored messages of one conversation. Each is written by the state update that raises `messageCount` for it. */
 export class Messages implements Watcher {
@@ -30,6 +30,8 @@ export class Messages implements Watcher {
   index?: Index
   /** Called before a message of this account is erased because it was deleted. */
   onOwnDeleted?: (position: number) => Promise<void>
+  /** Rises when a copy has changed a message's `missedBy`, so that timelines read the message again. */
+  redelivered = 0
   readonly #state: State
   readonly #pages: Pages
   #gaps: { list: Missing[]; sources: unknown[] } = { list: [], sources: [] }
@@ -102,16 +104,14 @@ export class Messages implements Watcher {
     })
   }
 
-  /** Records that a copy of the message has reached the members who have a leaf. The caller stores the patch. */
-  async noteSentAgain(position: number): Promise<Patch> {
-    const state = this.#state
-    state.mailbox.checkWriter()
+  /** Records that a copy of the message has reached all members but those in `except`. */
+  async noteSentAgain(position: number, except: string[]): Promise<void> {
+    this.#state.mailbox.checkWriter()
     const { missedBy, partlyMissedBy, ...message } = await this.read(position)
-    if (!(missedBy ?? partlyMissedBy)) return []
-    const { directWith, unreachable = [] } = state.current.info
-    const still = missedBy?.filter(did => did !== directWith && unreachable.includes(did))
+    if (!(missedBy ?? partlyMissedBy)) return
+    const still = missedBy?.filter(did => except.includes(did))
     await this.#pages.replace(position, still?.length ? { ...message, missedBy: still } : message)
-    return patchMessages({ redelivered: (state.current.redelivered ?? 0) + 1 })
+    this.redelivered++
   }
 
   async written(before: Snapshot, after: Snapshot, news: News): Promise<() => Write[]> {

@@ -85,6 +85,7 @@ export class Scrollback {
   counted?: Counted
   /** The count that was applied last. It is kept because an archive can bring the counted messages later. */
   #adopted?: Counted
+  #redelivered = 0
   #hasUncountedImports = false
   /** When the device last stored a message, by performance.now(). */
   arrivedAt = -Infinity
@@ -210,11 +211,12 @@ export class Scrollback {
       snapshot.outbox !== before.outbox ||
       snapshot.failed !== before.failed ||
       info.pins !== before.info.pins ||
-      snapshot.redelivered !== before.redelivered ||
-      snapshot.audience !== before.audience ||
-      snapshot.away !== before.away ||
+      this.messages.redelivered !== this.#redelivered ||
+      snapshot.lacking !== before.lacking ||
+      snapshot.spans !== before.spans ||
       info.members.length !== before.info.members.length ||
       (['messageCount', 'unreachable', 'status', 'history'] as const).some(name => info[name] !== before.info[name])
+    this.#redelivered = this.messages.redelivered
     this.changed ||= isNews
     this.#hasUncountedImports ||= snapshot.imported !== before.imported
     return isNews || this.counted !== undefined || this.#hasUncountedImports

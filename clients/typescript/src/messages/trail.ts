@@ -1,7 +1,7 @@
 // The messages that this device has sent, which its next ones name, and the deletions that take them off that list.
+import { fromBase64 } from '../base/bytes.js'
 import { idOf, meaningOf } from '../content/meaning.js'
 import { purgeIn, purgePrefix } from '../content/purge.js'
-import type { Group } from '../mls/engine.js'
 import { MAX_JOINS, shortKey, type Join } from '../mls/header.js'
 import { BACKLINK_PLACES, shortId, type Earlier, type Backlink } from '../protection/backlink.js'
 import type { Deletion, Trail } from '../state/messagefields.js'
@@ -134,21 +134,15 @@ export const skipNumbers = (before: Snapshot, next: number) =>
 export const forgetEpochs = (before: Snapshot) =>
   withTrail(before, { stored: trailOf(before).stored.map(sent => ({ ...sent, epoch: 0 })) })
 
-/** Returns the patch for a commit that continues the device's group. */
-export function noteJoins(before: Snapshot, { peers, epoch }: Group): Patch {
-  const { group, trail } = before
-  if (!group || group.peers === peers || !trail?.stored.length) return []
-  const known = new Set(group.peers.map(shortKey))
-  const added = peers.map(shortKey).flatMap(key => (known.has(key) ? [] : [{ key, epoch }]))
-  return added.length > 0 ? withTrail(before, { joins: [...(trail.joins ?? []), ...added].slice(-MAX_JOINS) }) : []
-}
-
-export const precedes = (sent: Earlier, join: Join) => sent.epoch > 0 && sent.epoch < join.epoch
+export const precedes = (sent: Earlier, join: Pick<Join, 'epoch'>) => sent.epoch > 0 && sent.epoch < join.epoch
 
 /** A device whose store is restored from a copy has no other proof that it was out of the group. */
-export const joinsFor = ({ trail }: Snapshot, { earlier }: Backlink) =>
-  trail?.joins?.filter(join => earlier.some(sent => precedes(sent, join))) ?? []
-
-/** Like skipNumbers, for a device that enters the group. Its earlier group may have been lost, or made up. */
-export const resumeTrail = (before: Snapshot) =>
-  withTrail(before, { next: Math.max(trailOf(before).next, Date.now()), joins: undefined })
+export const joinsFor = ({ spans }: Snapshot, { earlier }: Backlink): Join[] =>
+  spans
+    .flatMap(({ key = '', epoch = 0 }) =>
+      earlier.some(sent => precedes(sent, { epoch }))
+        ? { key: shortKey({ signatureKey: fromBase64(key) }), epoch }
+        : [],
+    )
+    .sort((a, b) => a.epoch - b.epoch)
+    .slice(-MAX_JOINS)

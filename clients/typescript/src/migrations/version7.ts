@@ -1,10 +1,12 @@
 // The migration to version 7, in which an action with several steps is one change of the outbox.
 import { randomId } from '../base/bytes.js'
+import type { Engine } from '../mls/engine.js'
 import type { Missing } from '../state/messagefields.js'
 import { Parts } from '../store/parts.js'
 import type { Records } from '../store/store.js'
 import { UNCONVERTED } from './indexes.js'
 import { conversationsIn } from './onekey.js'
+import { withSpans } from './spans.js'
 
 type Stored = Record<string, unknown> & {
   main: {
@@ -19,11 +21,11 @@ type Stored = Record<string, unknown> & {
   knownMembers?: { members: { did: string; joinedAt: string }[] }
 }
 
-export async function toVersion7(records: Records): Promise<void> {
+export async function toVersion7(records: Records, self: string, engine: Engine): Promise<void> {
   for (const id of await conversationsIn(records)) {
     const parts = new Parts(records, `conversation/${id}`)
     const stored = (await parts.load()) as Stored | undefined
-    if (stored) await parts.save(withPurgesQueued(withDroppedGaps(stored)))
+    if (stored) await parts.save(withSpans(withPurgesQueued(withDroppedGaps(stored)), id, self, engine))
   }
   if ((await conversationsIn(records)).length > 0) await records.set(UNCONVERTED, true)
 }

@@ -124,6 +124,10 @@ export interface Group {
    * own leaf is decrypted if its key is unused in this state, and later messages use later keys.
    */
   process(message: Uint8Array, options?: ProcessOptions): Promise<Processed>
+  /** EncryptWithLabel of RFC 9420, section 5.1.3, with the encryption key of a peer's leaf. Returns an HPKECiphertext. */
+  encryptTo?(leaf: Leaf, label: string, context: Uint8Array, data: Uint8Array): Promise<Uint8Array>
+  /** DecryptWithLabel with the key of this device's leaf. An engine implements both or neither. */
+  decryptOwn?(label: string, context: Uint8Array, ciphertext: Uint8Array): Promise<Uint8Array>
   /** Returns 32 bytes from the MLS exporter. */
   exportSecret(label: string): Promise<Uint8Array>
   encode(): Uint8Array

@@ -21,6 +21,8 @@ const JOINS = 12
 const REMOVED = 13
 const PROOF = 14
 const ATTESTATION = 15
+const SEALED_FOR = 16
+const DROP = 17
 const MEMBER = 1
 const NEW_MEMBER_COMMIT = 4
 const ID_BYTES = 16
@@ -70,6 +72,8 @@ export interface Header {
   isSentAgain?: boolean
   /** The content of this copy is the latest edit, in the place of the first version. */
   isStandIn?: boolean
+  /** The shortKey() of each leaf that can open this copy. */
+  sealedFor?: string[]
   loss?: Loss
   isExternalCommit?: boolean
   /** The leaf of the member who has sent a public message. */
@@ -82,6 +86,8 @@ export interface Header {
   stamped?: Uint8Array
   /** The account that a commit removes on purpose, in UTF-8, or empty. */
   removed?: Uint8Array
+  /** The commit removes no account on purpose, and takes a leaf from a member of a plain group. */
+  isDrop?: boolean
   /** The author's time and signature, if the message may be shared. */
   proof?: Uint8Array
   /** The sender's signed statement of which leaves it has verified. */
@@ -107,6 +113,15 @@ export const encodeMessageId = (id: string, firstSent?: number, mayRepeatSince?:
 export const encodeProof = (proof: Uint8Array) => Uint8Array.of(PROOF, proof.length, ...proof)
 
 export const encodeSentAgain = (isStandIn = false) => Uint8Array.of(SENT_AGAIN, ...(isStandIn ? [1, 1] : [0]))
+
+/** Devices without support drop such a copy, because it claims to be older than they are. */
+export const encodeSealedFor = (to: { signatureKey: Uint8Array }[], isStandIn: boolean) =>
+  concat([
+    encodeIntegers(FIRST_SENT, [1]),
+    encodePieces(SEALED_FOR, concat([[Number(isStandIn)], ...to.map(leaf => fromHex(shortKey(leaf)))])),
+  ])
+
+export const encodeDrop = () => Uint8Array.of(DROP, 0)
 
 export const encodeReportTag = (tag: Uint8Array) => Uint8Array.of(REPORT_TAG, tag.length, ...tag)
 
@@ -177,6 +192,7 @@ function parseJoins(value: Uint8Array): Join[] {
 function parseFields(data: Uint8Array): Omit<Header, 'isProposal'> {
   const fields: Omit<Header, 'isProposal'> = {}
   const pieces = new Map<Pieced, Uint8Array[]>()
+  const sealed: Uint8Array[] = []
   for (let at = 0; at + 2 <= data.length;) {
     const [type = 0, length = 0] = data.subarray(at, at + 2)
     const value = data.subarray(at + 2, (at += 2 + length))
@@ -188,6 +204,8 @@ function parseFields(data: Uint8Array): Omit<Header, 'isProposal'> {
     const name = PIECED[type]
     if (name && !pieces.get(name)?.push(value)) pieces.set(name, [value])
     if (type === PROOF) fields.proof ??= new Uint8Array(value)
+    if (type === SEALED_FOR) sealed.push(value)
+    if (type === DROP) fields.isDrop = true
     if (type === ASKS) fields.asks = value[0]
     if (type === SENT_AGAIN) fields.isSentAgain = true
     if (type === SENT_AGAIN && value[0] === 1) fields.isStandIn = true
@@ -198,5 +216,8 @@ function parseFields(data: Uint8Array): Omit<Header, 'isProposal'> {
     }
   }
   for (const [name, values] of pieces) fields[name] = concat(values)
-  return fields
+  if (sealed.length === 0) return fields
+  const value = concat(sealed)
+  const sealedFor = toHex(value.subarray(1)).match(/.{16}/g) ?? []
+  return { ...fields, sealedFor, isSentAgain: true, isStandIn: value[0] === 1, firstSent: undefined }
 }

@@ -4,14 +4,15 @@ import { equal } from '../base/bytes.js'
 import { toError } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
 import { noteAudience, settleLacks } from '../catchup/audience.js'
-import { noteAway } from '../catchup/dropped.js'
+import { openCopy, placeIn } from '../catchup/sealed.js'
+import { unableToRead } from '../catchup/spans.js'
 import { idOf, meaningOf } from '../content/meaning.js'
 import { reportTag } from '../content/mimi.js'
 import { checkCoverage } from '../messages/coverage.js'
 import { duplicateKey } from '../messages/duplicates.js'
 import type { Group, Leaf, Processed } from '../mls/engine.js'
-import { messageIdOf, parseHeader, type Header } from '../mls/header.js'
-import { charterOf } from '../protection/extension.js'
+import { messageIdOf, parseHeader, shortKey, type Header } from '../mls/header.js'
+import { accountsOf, charterOf, minus } from '../protection/extension.js'
 import { decodeStamped } from '../protection/notice.js'
 import { matchProfile } from '../protection/profile.js'
 import { dropGroup, enterEpoch, keysMayBeUsed, keysUsed, repairBy } from '../state/epochs.js'
@@ -22,13 +23,13 @@ import { mayHaveMissed } from '../state/review.js'
 import type { Outbox } from '../state/outbox.js'
 import { patchPosition, type Patch } from '../state/patch.js'
 import { afterRotation } from '../state/rotation.js'
-import { oweShare } from '../state/sharing.js'
+import { noteRecipients } from '../state/sharing.js'
 import type { Item, Mark, Pending, Queued } from '../state/snapshot.js'
 import { isNeverPlain, leaflessIn } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
 import { isTombstone, skipTombstone } from '../state/tombstones.js'
-import { noteJoins, noteSent } from '../messages/trail.js'
+import { noteSent } from '../messages/trail.js'
 import { noteTurnover, removedIn, turnoverBetween, type Turnover } from '../state/turnover.js'
 import { isAuthentic } from '../state/typed.js'
 import type { Guard } from '../trust/guard.js'
@@ -113,18 +114,17 @@ export class Entries {
   async applyOwn(pending: Pending, mark: Mark, read: Patch): Promise<void> {
     const { context, state } = this
     const patch = [read, queue.unstage(), membership.active()]
+    const header = parseHeader(pending.message)
     if (pending.next) {
       const group = context.engine.decode(pending.next)
-      const leaves = await this.noteLeaves(group)
+      const isJoin = !state.current.group || pending.request.method === 'createConvo' || header?.isExternalCommit
+      const leaves = await this.noteLeaves(group, isJoin ? undefined : header)
       const evidence = await this.guard.noteOwnCommit(group, pending, this.outbox.find(pending.completes))
       const { group: before, loss } = state.current
       patch.push(enterEpoch(state.current, group, mark), leaves, evidence)
-      const header = parseHeader(pending.message)
-      const isJoin = pending.request.method === 'createConvo' || header?.isExternalCommit
       const turnover = before && turnoverBetween(before, group, context.signer.did, header)
       if (turnover && !isJoin) patch.push(noteTurnover({ ...turnover, by: context.signer.did, at: mark.createdAt }))
-      if (!before || isJoin) patch.push(entered(state.current, group.epoch, pending.message))
-      else patch.push(noteJoins(state.current, group))
+      if (isJoin) patch.push(entered(state.current, group.epoch, pending.message))
       const profile = pending.profile && matchProfile(pending.profile.hash, pending.profile.bytes)
       if (profile) patch.push(this.guard.noteProfile(profile))
       if (pending.rotates) patch.push(afterRotation({ ...state.current, group }))
@@ -133,7 +133,7 @@ export class Entries {
     }
     if (pending.position !== undefined)
       patch.push(
-        await this.#noteCopy(pending.position),
+        await this.#noteCopy(pending.position, header?.sealedFor),
         queue.copying(state.current, pending.completes, pending.position),
       )
     const change = this.outbox.find(pending.completes)
@@ -142,11 +142,10 @@ export class Entries {
     await (change && !stays ? this.#complete(change, mark, pending.message, patch) : state.update(patch))
   }
 
-  /** Returns the patch that records which of this account's messages the new leaves of the next epoch lack. */
-  async noteLeaves(next: Group): Promise<Patch> {
-    const { context, state, trust } = this
-    const audience = await noteAudience(context.messages, next, async leaf => (await trust.checkSender(leaf)) === false)
-    return [audience, noteAway(state.current, next, state.self)]
+  /** Returns the patch that records who can read the next epoch. `commit` is missing if the device enters the group. */
+  noteLeaves(next: Group, commit?: Header): Promise<Patch> {
+    const isRejected = async (leaf: Leaf) => (await this.trust.checkSender(leaf)) === false
+    return noteAudience(this.context.messages, next, commit, isRejected)
   }
 
   /** Returns the patch for a commit that reports entries which the server has lost. */
@@ -204,7 +203,7 @@ export class Entries {
       }
       case 'add':
         patches.push(membership.withMembers([...new Set([...members, ...change.dids])]))
-        patches.push(oweShare(this.state.current, change.dids))
+        patches.push(noteRecipients(change.dids, { by: did, at: Date.parse(mark.createdAt), step: 'owed' }))
         break
       case 'remove':
         patches.push(membership.withMembers(members.filter(member => member !== change.did)))
@@ -229,12 +228,11 @@ export class Entries {
     this.trust.notePeers(group.peers)
     this.trust.notePeers(result.group.peers)
     const turnover = await this.#noteTurnover(turnoverBetween(group, result.group, did, header), group, entry, header)
-    const leaves = await this.noteLeaves(result.group)
+    const leaves = await this.noteLeaves(result.group, header)
     return [
       await this.#noteCommit(entry, header),
       await this.guard.noteCommit(group, result.group, message),
       enterEpoch(this.state.current, result.group, { seq: entry.seq, createdAt: entry.createdAt }),
-      noteJoins(this.state.current, result.group),
       leaves,
       turnover,
     ]
@@ -278,7 +276,12 @@ export class Entries {
     }
     const { seq, createdAt } = entry
     const { did, deviceId } = result.sender
-    const item: Item = { seq, createdAt, sender: did, deviceId, data: result.data, id }
+    const key = duplicateKey(did, id)
+    const data = header?.sealedFor
+      ? await openCopy(group, result.sender, this.#placeIn(header.sealedFor, key), result.data)
+      : result.data
+    if (!data) return [keysUsed(result.group), noteGapAt('undecryptable', entry)]
+    const item: Item = { seq, createdAt, sender: did, deviceId, data, id }
     if (did === this.context.signer.did) Object.assign(item, this.#missedBy())
     // A copy follows the timer of the time when its original was sent. The header has that time in `firstSent` for a
     // disappearing message, and otherwise in `mayRepeatSince`.
@@ -290,7 +293,6 @@ export class Entries {
       Object.assign(item, await this.#asTyped(item, header), header.firstSent && { firstSent: header.firstSent })
       if (header.proof) item.proof = { key: result.sender.signatureKey.slice(), bytes: header.proof }
     }
-    const key = duplicateKey(did, id)
     if (header?.isStandIn) {
       // An edit can claim any message's id, so it takes only the place of an entry that the device has missed.
       if (!isAwaited(this.state.current, key) || meaningOf(item, 0).kind !== 'edit')
@@ -315,23 +317,29 @@ export class Entries {
   }
 
   /** Returns the patch for a stored message that another device of the account has sent again. */
-  async #noteSentAgain(sender: Leaf, { messageId, mayRepeatSince = 0 }: Header): Promise<Patch> {
+  async #noteSentAgain(sender: Leaf, { messageId, mayRepeatSince = 0, sealedFor }: Header): Promise<Patch> {
     const { state } = this
     if (sender.did !== this.context.signer.did || !(await this.trust.checkSender(sender))) return []
     const { messageCount } = state.current.info
     for (let position = messageCount - 1; position >= Math.max(0, messageCount - MAX_COMPARED); position--) {
       const item = await this.context.messages.read(position)
-      if (item.sender === sender.did && item.id === messageId) return this.#noteCopy(position)
+      if (item.sender === sender.did && item.id === messageId) return this.#noteCopy(position, sealedFor)
       if (!item.late && Date.parse(item.createdAt) < mayRepeatSince) break
     }
     return []
   }
 
-  /** Returns the patch that records that a copy of the message has reached the members who have a leaf. */
-  async #noteCopy(position: number): Promise<Patch> {
-    const delivered = await this.context.messages.noteSentAgain(position)
-    const { current } = this.state
-    return [delivered, settleLacks(current, [position], current.info.unreachable)]
+  /** Returns the patch that records that a copy of the message has reached all leaves, or those in `sealedFor`. */
+  async #noteCopy(position: number, sealedFor?: string[]): Promise<Patch> {
+    const { directWith = '', unreachable = [] } = this.state.current.info
+    const leaves = sealedFor && unableToRead(this.state.current, position)
+    const leftOut = accountsOf(leaves?.filter(leaf => !sealedFor?.includes(shortKey(leaf))) ?? [])
+    await this.context.messages.noteSentAgain(position, [...minus(unreachable, [directWith]), ...leftOut])
+    return settleLacks(this.state.current, [position], [...unreachable, ...leftOut])
+  }
+
+  #placeIn(sealedFor: string[], key: string): number {
+    return placeIn(sealedFor, this.context.signer, this.state.current, key)
   }
 
   /** Returns the fields of a typed message that was sent in the current epoch. */
@@ -384,11 +392,12 @@ export class Entries {
   }
 
   /**
-   * Reports whether an entry repeats a known message, or one from before this device existed. Without `data`, only the
-   * ids are compared.
+   * Reports whether an entry repeats a known message, or one that is not for this device. Without `data`, only the ids
+   * are compared.
    */
   async #isDuplicate({ sender }: Entry, id: string, header?: Header, data?: Uint8Array): Promise<boolean> {
     if (!header?.isSentAgain && (header?.firstSent ?? Infinity) < this.context.registration.since) return true
+    if (header?.sealedFor && (data || this.#placeIn(header.sealedFor, duplicateKey(sender, id)) < 0)) return true
     const keys = [id, header?.firstSent ?? id].map(key => duplicateKey(sender, key))
     const list = this.state.current.duplicates
     if (this.#duplicates.list !== list) this.#duplicates = { list, set: new Set(list) }

@@ -91,7 +91,11 @@ export class Erasures {
     // A device that is rejoining after a restore cannot read the entry. It may be the original of a later repetition.
     const unreadable = !group && loss !== undefined
     if (!unreadable && (header.firstSent ?? header.mayRepeatSince) === undefined) return
-    await addRepetition(this.context.records, this.state.id, duplicateKey(sender, header.messageId), { seq, createdAt })
+    await addRepetition(this.context.records, this.state.id, duplicateKey(sender, header.messageId), {
+      seq,
+      createdAt,
+      sealedFor: header.sealedFor,
+    })
   }
 
   /** Makes one attempt to delete the messages at these positions, and their repetitions. */

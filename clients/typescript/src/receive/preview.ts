@@ -106,6 +106,7 @@ async function openWelcome(
 async function toItem(entry: Entry, convoId: string, content: Pick<Item, 'sender' | 'deviceId' | 'data'>) {
   const message = bytesOf(entry.ciphertext)
   const header = parseHeader(message)
+  if (header?.sealedFor) return undefined
   const { seq, createdAt } = entry
   const item: Item = {
     ...content,

@@ -2,13 +2,14 @@
 import type { Entry, Page, Period } from '../api/api.js'
 import { randomId } from '../base/bytes.js'
 import { bytesOf } from '../base/json.js'
+import { withLeaves } from '../catchup/spans.js'
 import { duplicateKey, keyOf } from '../messages/duplicates.js'
 import type { MessagesView } from '../messages/messages.js'
 import { messageIdOf, type Loss } from '../mls/header.js'
 import { both, minus, union } from '../protection/extension.js'
 import { membersIn } from '../protection/grants.js'
 import { forgetCoverage } from '../messages/coverage.js'
-import { dropGroup, keepReaders, readersOf, repairBy } from '../state/epochs.js'
+import { dropGroup, repairBy } from '../state/epochs.js'
 import { noteGaps, whileMember } from '../messages/gaps.js'
 import { listedIn } from '../state/info.js'
 import { mayHaveMissed } from '../state/review.js'
@@ -179,7 +180,7 @@ export async function hasRead(messages: MessagesView, report: Loss): Promise<boo
 async function lostChanges(before: Snapshot, log: ServerLog, forkSeq: number, self: string) {
   // An evicted account keeps its leaves until the next commit, and a broken group never gets one.
   const evicted = before.evicted?.map(([did]) => did) ?? []
-  const readers = readersOf(before).flatMap(([did]) => (evicted.includes(did) ? [] : [did]))
+  const readers = minus(withLeaves(before), evicted)
   // A member without a device has no leaf, and one who has left or was erased has leaves until the next commit.
   const { granted, removed } = rosterIn(before, self)
   const named = before.rosterLog ? membersIn(granted) : listedIn(before)
@@ -285,7 +286,6 @@ export async function rewind(
   }
   return [
     keepsGroup ? (group.hasProposals || !epochStart) && repairBy('rejoin') : dropGroup(before),
-    keepReaders(before),
     forgetCoverage(state.current, forkSeq + 1),
     !keepsGroup && forgetEpochs(state.current),
     !keepsGroup && state.current.info.status === 'active' && membership.joining(),

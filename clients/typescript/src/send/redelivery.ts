@@ -1,7 +1,7 @@
 import { fingerprint } from '../account/lookups.js'
 import { backoff, type Task } from '../base/async.js'
 import { fromBase64, randomId } from '../base/bytes.js'
-import { firstOwed, forgetAway, returnedLeaves, settleAway } from '../catchup/dropped.js'
+import { firstOwed, forgetOwed, returnedLeaves, settleOwed } from '../catchup/dropped.js'
 import type { TaskContext } from '../messages/taskcontext.js'
 import * as queue from '../state/queue.js'
 import type { State } from '../state/state.js'
@@ -37,10 +37,16 @@ export class Redelivery {
   /** Reports whether it has queued them. Otherwise it wakes the task when they may be due. */
   async run(): Promise<boolean> {
     const { context, state, task } = this
-    const { away = [] } = state.current
-    const isWithdrawn = await Promise.all(away.map(({ did, key }) => context.lookups.isWithdrawn(did, fromBase64(key))))
-    const withdrawn = away.filter((_, i) => isWithdrawn[i])
-    if (withdrawn.length > 0) await state.update(forgetAway(state.current, withdrawn))
+    const { group, info, spans } = state.current
+    const owed = spans.filter(span => span.owed !== undefined)
+    const isWithdrawn = await Promise.all(
+      owed.map(({ did, key = '' }) => context.lookups.isWithdrawn(did, fromBase64(key))),
+    )
+    // A member without a leaf leaves a plain group without a commit.
+    const withdrawn = owed.filter(
+      ({ did }, i) => isWithdrawn[i] === true || (!group?.extension && !info.members.includes(did)),
+    )
+    if (withdrawn.length > 0) await state.update(forgetOwed(state.current, withdrawn))
     if (!(await this.#lookUp()) || this.guard.objection('message')) return false
 
     const from = firstOwed(state.current)
@@ -51,7 +57,7 @@ export class Redelivery {
     }
     this.#tried = { from, attempts: attempts + 1, dueAt: performance.now() + backoff(attempts + 3, 300_000) }
     await state.update(
-      attempts >= MAX_ATTEMPTS && settleAway(state.current, from + 1),
+      attempts >= MAX_ATTEMPTS && settleOwed(state.current, from + 1),
       queue.append(state.current, { kind: 'sendAgain', id: randomId(), key: randomId(), ids: [], forReturned: true }),
     )
     return true

@@ -9,6 +9,7 @@ import { hasStarted, unconfirmedIn, unprovenAmong } from '../protection/roster.j
 import { hasSuccessor } from './chain.js'
 import { historySetting, lacksProfile, shownProfile } from './profiles.js'
 import { nextSetting, queuedSetting } from './queue.js'
+import { owedIn } from './sharing.js'
 import type { Queued, Snapshot } from './snapshot.js'
 import { hasBasis, isNeverPlain, leaflessIn, rosterIn } from './standing.js'
 
@@ -26,7 +27,6 @@ const SOURCES = [
   'unlisted',
   'timers',
   'recipients',
-  'owedShare',
 ] as const
 
 const hasUnsentShare = ({ outbox }: Snapshot) => outbox.some(change => change.kind === 'send' && change.typed?.share)
@@ -63,7 +63,7 @@ export function deriveInfo(
     next.recipients?.flatMap(({ did, by, step }) => (step === 'offered' && (isAdmin || by === self) ? did : [])) ?? []
   const history = historySetting(next, self)
   const toShareWith = history ? both(offered, members) : []
-  const isOwed = both(next.owedShare ?? [], minus(members, unreachable)).length > 0
+  const isOwed = both(owedIn(next), minus(members, unreachable)).length > 0
   const timer = nextSetting(next)?.seconds ?? 0
   const pair = directWith !== undefined && {
     direct: minus(members, [self, directWith]).length + strangersIn(next.group, directWith, self).length === 0,

@@ -12,9 +12,7 @@ const LARGE = [
   'holds',
   'usedWelcomes',
   'journal',
-  'entered',
   'redo',
-  'readers',
   'duplicates',
   'tombstones',
   'erasing',
@@ -38,9 +36,8 @@ const LARGE = [
   'unlisted',
   'observed',
   'profile',
-  'audience',
-  'away',
-  'owedShare',
+  'spans',
+  'lacking',
   'recipients',
 ] as const
 const IN_INFO = ['members', 'gaps', 'unconfirmed']

@@ -1,5 +1,4 @@
 // The types of the snapshot's fields whose rules are in messages/ and catchup/.
-import type { Join } from '../mls/header.js'
 import type { Setting } from '../model/changes.js'
 import type { Gap } from '../model/types.js'
 import type { Earlier } from '../protection/backlink.js'
@@ -58,8 +57,6 @@ export interface Trail {
   attempt?: { key: string; number: number; epoch: number }
   /** The messages that the server has stored, oldest first, with the keys of their changes. */
   stored: readonly (Earlier & { key: string })[]
-  /** The latest devices that this device has seen join since it entered the group. */
-  joins?: readonly Join[]
 }
 
 /**
@@ -80,23 +77,26 @@ export interface Timer extends Setting {
   unproven?: true
 }
 
-/** A device that has lost its leaf while its account has stayed a member. The group's state keeps no trace of it. */
-export interface Away {
+/** The positions from `from` up to, but not including, `to` in which a key had a leaf, or an account was a member. */
+export interface Span {
   did: string
-  /** Its signature key, in base64. */
-  key: string
-  /** The position of the first message that it may be owed. No new key has entered the group since. */
+  /** The signature key in base64. A span without it is the account's, and is deleted when it ends. */
+  key?: string
   from: number
-  /** Once it has a leaf again, the createdAt of the last entry before that. */
+  to?: number
+  /** The seq at which an account joined, if that was after this device. */
+  seq?: number
+  /** The epoch in which a key entered, if this device has been in the group ever since. */
+  epoch?: number
+  /** For a key that has lost its leaf while its account stayed, the first position of which it may be owed a copy. */
+  owed?: number
+  /** For such a key that has returned, the createdAt of the last entry before that. */
   backAt?: string
 }
 
-/** Records who was in the group for which messages. A later group state does not show that, and the server may lie. */
-export interface Audience {
-  /** The position and the seq at which each member joined, for the members who joined after this device. */
-  joined: [did: string, position: number, seq: number][]
-  /** The prefixes of the keys that have lost their leaves while their accounts stayed members. */
-  dropped: [key: string, position: number][]
-  /** This account's messages and edits that a new leaf of `did` lacks, and when the newest of them was sent. */
-  lacking: { did: string; positions: number[]; at: number }[]
+/** This account's messages and edits that a new leaf of `did` lacks, and when the newest of them was sent. */
+export interface Lack {
+  did: string
+  positions: number[]
+  at: number
 }

@@ -13,7 +13,7 @@ import type { Seed } from '../protection/seed.js'
 import type { EncodedProfile } from '../protection/profile.js'
 import type { Proof } from '../protection/proof.js'
 import type { RosterLog } from '../protection/rosterlog.js'
-import type { Audience, Away, Deletion, Heard, Hole, Missing, Timer, Trail } from './messagefields.js'
+import type { Deletion, Heard, Hole, Lack, Missing, Span, Timer, Trail } from './messagefields.js'
 import type { Rename } from './renames.js'
 import type { Review, Stamp } from './review.js'
 
@@ -127,12 +127,6 @@ export interface Item extends StoredMessage {
 }
 
 /**
- * An account, and the position of the first message that it could read. `keys` has the same position for each signature
- * key of its leaves.
- */
-export type Reader = [did: string, position: number, keys?: [key: string, position: number][]]
-
-/**
  * The held messages of a device that cannot be verified yet, or whose account is not in the roster. They are numbered
  * from `first` to `next` - 1.
  */
@@ -199,12 +193,6 @@ export interface Keys {
   observed?: Uint8Array
   /** The profile's hash in the last protected state that the device has left. A restore can make the group plain. */
   lastProfileHash?: string
-  /** The accounts that joined after this device, and the keys that joined after their account. */
-  entered: readonly Reader[]
-  /** All accounts and keys that were in the group when this device lost it or detected a restore. Release 0.4 kept no keys. */
-  readers: readonly Reader[]
-  /** While the device has no keys, the members who had no leaf when it lost them. */
-  deviceless?: string[]
 }
 
 /** The data with which the device detects withheld messages. `messages/` owns it: see trail and heard. */
@@ -247,10 +235,11 @@ export interface Recipient {
   seq: number
   count: number
   /**
-   * With `added`, the member waits for a share from `by`. With `due`, this device must check what the member lacks.
-   * With `served`, the member has all that this device has. With `offered`, the member is in `toShareWith`.
+   * With `owed`, this device has added the member, and must share. With `added`, the member waits for a share from `by`.
+   * With `due`, this device must check what the member lacks. With `served`, the member has all that this device has.
+   * With `offered`, the member is in `toShareWith`.
    */
-  step: 'added' | 'due' | 'served' | 'offered'
+  step: 'owed' | 'added' | 'due' | 'served' | 'offered'
   /** When the member was added or received its share, in milliseconds. */
   at: number
 }
@@ -269,8 +258,6 @@ export interface Queue {
   renames?: readonly Rename[]
   /** The latest loss that this device has detected, and whether it must still tell the others. */
   loss?: KnownLoss
-  /** The accounts that this device has added, until it has shared the history with them. */
-  owedShare?: string[]
   /** The members for whom this device checks whether a share has given them all the messages that this device has. */
   recipients?: readonly Recipient[]
   /** The positions of the messages that announce a share for this device, until the device has stored the share. */
@@ -352,14 +339,14 @@ export interface Messages {
   timers?: readonly Timer[]
   /** The parts of the log that archives have filled. */
   imported?: readonly Covered[]
-  /** Rises when a copy has changed a stored message's `missedBy`, so that timelines read the message again. */
-  redelivered?: number
 }
 
 /** `catchup/` owns it. */
 export interface Catchup {
-  audience?: Audience
-  away?: readonly Away[]
+  /** Who could read which messages. A later state of the group does not show that, and the server may lie. */
+  spans: readonly Span[]
+  /** What the user has yet to send again, or to decline. */
+  lacking?: readonly Lack[]
 }
 
 /** Everything about a conversation except its messages. Only a Patch changes it, and each update is atomic. */
@@ -403,9 +390,8 @@ export function emptySnapshot(id: string): Snapshot {
     holds: [],
     usedWelcomes: [],
     journal: [],
-    entered: [],
     redo: [],
-    readers: [],
+    spans: [],
     duplicates: [],
   }
 }

@@ -44,7 +44,9 @@ export function turnoverBetween(before: Group, after: Group, self: string, heade
 
 export const noteTurnover = (turnover: Turnover): Patch => [
   withNews({ turnover }),
-  turnover.at === undefined ? [] : noteRecipients(turnover.added, { by: turnover.by, at: Date.parse(turnover.at) }),
+  turnover.at === undefined
+    ? []
+    : noteRecipients(turnover.added, { by: turnover.by, at: Date.parse(turnover.at), step: 'added' }),
 ]
 
 /** `listed` must be the server's list in the device's epoch. Any other list also differs by the commits in between. */

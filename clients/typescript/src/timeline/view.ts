@@ -291,7 +291,7 @@ export class View {
       change?.key,
       change?.error,
       message.pendingChange,
-      row.sender === owner.did && owner.state.current.redelivered,
+      row.sender === owner.did && owner.messages.redelivered,
       row.sender === owner.did && lackingAny(owner.state.current, versionsOf(row)),
       row.id.slice(0, 16),
       row.allVotes,

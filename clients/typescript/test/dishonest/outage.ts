@@ -127,7 +127,7 @@ export const OUTAGE_TRICKS: Record<string, Trick> = {
     s => reads(s, undefined, () => s.bob.clock.run(() => s.bob.client.conversation(s.chat.id).updateKeys())),
   ],
   unaskedCopyReachesNoNewKey: [
-    [DROPPED, 'hasNewKey ? fromNowOn(before, all) : all', 'all'],
+    [DROPPED, 'mustSeal ? to : undefined', 'undefined'],
     async s => {
       assert(await getsCopy(s, () => Promise.resolve()), 'a device that returns must get the copy')
       const added = await engine.createSigner(s.carol.did, 'added')
@@ -160,7 +160,7 @@ export const OUTAGE_TRICKS: Record<string, Trick> = {
     },
   ],
   removalEndsWhatIsOwed: [
-    [DROPPED, 'members.has(device.did) && ', ''],
+    ['catchup/spans.ts', 'members.has(did) ||', 'members.size > 0 ||'],
     s =>
       getsCopy(s, async listAgain => {
         await s.alice.clock.run(() => s.chat.remove(s.carol.did))

@@ -1,5 +1,7 @@
 import * as mls from 'ts-mls'
+import { decryptWithLabel, encryptWithLabel } from 'ts-mls/crypto/hpke.js'
 import { encodeGroupContext } from 'ts-mls/groupContext.js'
+import { concat, Reader, vector } from '../../base/tls.js'
 import type { Commit, CommitOptions, Group, Leaf, Processed, ProcessOptions } from '../engine.js'
 import { decryptApplication, encryptApplication, stepLimit } from './application.js'
 import { at, charterIn, charterProposal, supportsProtection, WELCOME_DATA, type Setup } from './config.js'
@@ -143,6 +145,23 @@ export class TsMlsGroup implements Group {
     const epoch = this.#epoch.withProposals(newState.unappliedProposals)
     const ratchets = encrypted ? Ratchets.fromState(newState) : this.#ratchets
     return { kind: 'proposal', group: new TsMlsGroup(this.#setup, epoch, ratchets) }
+  }
+
+  async encryptTo(leaf: Leaf, label: string, context: Uint8Array, data: Uint8Array) {
+    const { hpke } = this.#setup.suite
+    const node = this.#epoch.state.ratchetTree[2 * leaf.index]
+    if (node?.nodeType !== 'leaf') throw invalid('the leaf is blank')
+    const key = await hpke.importPublicKey(node.leaf.hpkePublicKey)
+    const { enc, ct } = await encryptWithLabel(key, label, context, data, hpke)
+    return concat([vector(enc), vector(ct)])
+  }
+
+  async decryptOwn(label: string, context: Uint8Array, ciphertext: Uint8Array) {
+    const { hpke } = this.#setup.suite
+    const { leafIndex, privateKeys } = this.#epoch.state.privatePath
+    const key = await hpke.importPrivateKey(privateKeys[2 * leafIndex] ?? new Uint8Array())
+    const reader = new Reader(ciphertext)
+    return decryptWithLabel(key, label, context, reader.vector(), reader.vector(), hpke)
   }
 
   exportSecret(label: string) {

@@ -2,7 +2,7 @@ import type { Request } from '../../api/api.js'
 import { randomId, toBase64 } from '../../base/bytes.js'
 import { concat } from '../../base/tls.js'
 import type { Commit, CommitOptions, Group, Leaf } from '../../mls/engine.js'
-import { encodeLoss, encodeRemoved } from '../../mls/header.js'
+import { encodeDrop, encodeLoss, encodeRemoved } from '../../mls/header.js'
 import { accountsOf, both, minus } from '../../protection/extension.js'
 import { NO_LOG } from '../../protection/rosterlog.js'
 import { listedIn } from '../../state/info.js'
@@ -78,11 +78,10 @@ export class Commits {
     const options = this.options(await amendments.options(group, remove, amendment))
     const staying = both(minus(accountsOf(remove), [amendment?.removed ?? '']), listedIn(state.current))
     // A plain group cannot show that a member stays without a leaf.
-    if (!group.extension && staying.length > 0) return options
-    return {
-      ...options,
-      authenticatedData: concat([options.authenticatedData ?? [], encodeRemoved(amendment?.removed)]),
-    }
+    const isDrop = !group.extension && staying.length > 0
+    if (isDrop && amendment?.removed) return options
+    const reason = isDrop ? encodeDrop() : encodeRemoved(amendment?.removed)
+    return { ...options, authenticatedData: concat([options.authenticatedData ?? [], reason]) }
   }
 
   async commit(group: Group, remove: Leaf[], change?: Queued, amendment?: Amendment): Promise<void> {

@@ -1,7 +1,8 @@
 import { randomId } from '../../base/bytes.js'
 import { concat } from '../../base/tls.js'
+import { sealCopy } from '../../catchup/sealed.js'
 import { reportTag } from '../../content/mimi.js'
-import type { Group } from '../../mls/engine.js'
+import type { Group, Leaf } from '../../mls/engine.js'
 import {
   encodeJoins,
   encodeBacklink,
@@ -31,7 +32,7 @@ export class Encryption {
     data: Uint8Array,
     sending?: Sending,
     expiresIn?: number,
-    again?: { position: number; header: Uint8Array; silent: boolean },
+    again?: { position: number; header: Uint8Array; silent: boolean; sealedFor?: Leaf[] },
   ): Promise<void> {
     const { attestations, context, guard, outbox, serverList, stamps, state } = this.parts
     const { key, lostAt, mayRepeatSince } = change
@@ -44,7 +45,7 @@ export class Encryption {
     const content = { sender: context.signer.did, data, typed: sending && (true as const), createdAt: '' }
     const [backlink, numbered] = backlinkFor(state.current, change, content, state.now())
     const { group: after, message } = await group.encrypt(
-      data,
+      again?.sealedFor ? await sealCopy(group, context.signer, again.sealedFor, data) : data,
       concat([
         again?.header ?? encodeMessageId(key, lostAt ? Date.parse(lostAt) : undefined, mayRepeatSince),
         backlink ? encodeBacklink(await sealBacklink(group, backlink)) : [],

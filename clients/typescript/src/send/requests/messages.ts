@@ -1,4 +1,5 @@
 import { CatbirdError } from '../../base/errors.js'
+import { unableToRead } from '../../catchup/spans.js'
 import type { Group } from '../../mls/engine.js'
 import { notSharing, sharesHistory } from '../../protection/extras.js'
 import { checkPartner } from '../../protection/pair.js'
@@ -43,7 +44,8 @@ export class MessageRequests {
       throw timerRefused()
     } else if (change.kind === 'send' && change.typed?.share && !sharesHistory(state.current.info)) {
       throw notSharing()
-    } else if (change.kind === 'resend' && !repetitions.couldAllRead(group, change)) {
+    } else if (change.kind === 'resend' && unableToRead(state.current, change.position).length > 0) {
+      // A restore can bring back a removed member, and a PDS can add a device.
       const refusal = new CatbirdError('NotAuthorized', 'the group has other members or devices now')
       // A repetition for a rejoined device ends without an error, because that device shows a gap.
       await outbox.finish(change, [], change.forRejoined ? undefined : refusal)

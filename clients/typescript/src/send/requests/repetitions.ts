@@ -1,13 +1,12 @@
 import { CatbirdError } from '../../base/errors.js'
 import { concat } from '../../base/tls.js'
 import { isDirect, settleLacks } from '../../catchup/audience.js'
-import { nextOwed, settleAway } from '../../catchup/dropped.js'
+import { nextOwed, settleOwed } from '../../catchup/dropped.js'
 import { nextCopy, type Copy } from '../../catchup/resend.js'
 import { meaningOf } from '../../content/meaning.js'
 import { uploadsIn } from '../../files/ref.js'
 import type { Group } from '../../mls/engine.js'
-import { encodeMessageId, encodeSentAgain } from '../../mls/header.js'
-import { couldAllRead, readersOf } from '../../state/epochs.js'
+import { encodeMessageId, encodeSealedFor, encodeSentAgain } from '../../mls/header.js'
 import { isWithdrawn, secondsLeft } from '../../state/typed.js'
 import * as queue from '../../state/queue.js'
 import { areReturnedVerified } from '../redelivery.js'
@@ -59,38 +58,31 @@ export class RepetitionRequests {
 
   /** Prepares the next copy for the devices that have returned. It gives way to the user's changes, and resumes later. */
   async #sendOwed(group: Group, change: Of<'sendAgain'>): Promise<void> {
-    const { context, notices, outbox, state } = this.parts
+    const { context, notices, outbox, serverList, state } = this.parts
     const mayGoOn = state.current.outbox.length === 1 && (await areReturnedVerified(context))
-    const next = mayGoOn ? await nextOwed(context, notices) : undefined
-    const settled = mayGoOn && settleAway(state.current, next?.from)
+    const next = mayGoOn ? await nextOwed(context, notices, did => serverList.joinedAt(did)) : undefined
+    const settled = mayGoOn && settleOwed(state.current, next?.from)
     if (!next) return outbox.finish(change, [settled]).then(() => undefined)
     await state.ensure(settled)
     await this.#copy(group, change, next)
   }
 
-  async #copy(group: Group, change: Of<'sendAgain'>, { item, position, standIn }: Copy): Promise<void> {
+  async #copy(group: Group, change: Of<'sendAgain'>, { item, position, standIn, sealedFor }: Copy): Promise<void> {
     const { encryption, guard, state } = this.parts
     if (guard.objection('message')) return
     const { data, typed } = standIn ?? item
     const { kind, expiresAt, files } = meaningOf(item, 0)
     const expiresIn = expiresAt === undefined ? undefined : Math.ceil((Date.parse(expiresAt) - state.now()) / 1000)
     const sentAt = item.firstSent ?? Date.parse(item.createdAt)
-    const id = encodeMessageId(item.id ?? change.key, sentAt, sentAt)
+    const id = encodeMessageId(item.id ?? change.key, sealedFor ? undefined : sentAt, sentAt)
+    const isStandIn = standIn !== undefined
     const attachments = kind === 'edit' ? [] : [...new Set(uploadsIn(files, state.id).map(file => file.id))]
-    const silent = kind !== 'message' || standIn !== undefined || !isDirect(state.current)
+    const silent = kind !== 'message' || isStandIn || !isDirect(state.current)
     await encryption.encrypt(group, change, data, typed && { attachments, silent, expiresIn }, expiresIn, {
       position,
-      header: concat([id, encodeSentAgain(standIn !== undefined)]),
+      header: concat([id, sealedFor ? encodeSealedFor(sealedFor, isStandIn) : encodeSentAgain(isStandIn)]),
       silent,
+      sealedFor,
     })
-  }
-
-  /**
-   * Reports whether all current leaves could read the original. A restore can bring back a removed member, and a PDS
-   * can add a device. Neither may get the repetition of a message that it could not read.
-   */
-  couldAllRead(group: Group, { position, forRejoined }: Of<'resend'>): boolean {
-    const { state } = this.parts
-    return couldAllRead(group, forRejoined ? readersOf(state.current) : state.current.readers, position)
   }
 }
