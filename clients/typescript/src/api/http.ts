@@ -124,12 +124,14 @@ export class ResponseError extends CatbirdError {
   /** With DeviceRemoved: when the account was last erased. */
   readonly erasedAt: string | undefined
 
-  constructor({ status, headers }: Response, { error, message, erasedAt, contact }: Record<string, unknown> = {}) {
+  constructor({ status, headers }: Response, body: Record<string, unknown> = {}, method?: Method) {
+    const { error, message, erasedAt, contact, reason } = body
     const refused = typeof error === 'string' && REFUSALS[status]?.includes(error) === true
     const named = typeof error === 'string' && (refused || status >= 500 || status === 401 || status === 429)
     const text = named && typeof message === 'string' ? message : `HTTP status ${String(status)}`
+    const waitsForRoom = reason === 'StorageFull' && (method === 'sendMessage' || method === 'commit')
     // During a rolling upgrade, the next attempt can reach a node that has the method.
-    const temporary = !refused || refusesAccount(error) || error === 'MethodNotFound'
+    const temporary = !refused || refusesAccount(error) || error === 'MethodNotFound' || waitsForRoom
     super(named ? error : 'NetworkError', text, { temporary, ...(typeof contact === 'string' && { contact }) })
     this.status = status
     this.erasedAt = typeof erasedAt === 'string' ? erasedAt : undefined
@@ -200,7 +202,7 @@ export class Http {
     this.#setOwner(convo, response.headers.get(OWNER_HEADER))
     this.onHeaders?.(response.headers)
     const length = body?.length ?? 0
-    if (!response.ok) throw this.#toError(response, json, length)
+    if (!response.ok) throw this.#toError(new ResponseError(response, json, method), length)
     const field = RESULT_FIELDS[method]
     const isResult =
       json && (field ? field in json : Object.keys(json).length === 0 || response.headers.has('x-request-id'))
@@ -217,9 +219,8 @@ export class Http {
   }
 
   // Makes a proxy's repeated 413 a permanent error. Otherwise the request would block the queue behind it forever.
-  #toError(response: Response, json: Record<string, unknown> | undefined, length: number): CatbirdError {
-    const error = new ResponseError(response, json)
-    if (response.status !== 413 || !error.temporary) return error
+  #toError(error: ResponseError, length: number): CatbirdError {
+    if (error.status !== 413 || !error.temporary) return error
     const now = Date.now()
     const earlier = this.#tooLarge && now - this.#tooLarge.last < 2 * SILENCE_TIMEOUT_MS ? this.#tooLarge : undefined
     this.#tooLarge = { first: earlier?.first ?? now, last: now, length: Math.min(length, earlier?.length ?? length) }
