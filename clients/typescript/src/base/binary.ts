@@ -11,6 +11,11 @@ export const toBinary = (bytes: Uint8Array<ArrayBuffer>): Binary => (hasBinaryBl
 /** Returns a copy that later changes of the bytes do not affect. */
 export const copyToBinary = (bytes: Uint8Array<ArrayBuffer>) => toBinary(hasBinaryBlobs() ? bytes : bytes.slice())
 
+/** Frees bytes that a Blob has a copy of, without waiting for the garbage collector. Older browsers cannot do that. */
+export function free(bytes: Uint8Array, copy: Binary): void {
+  if (copy instanceof Blob) (bytes.buffer as { transfer?: (length: number) => unknown }).transfer?.(0)
+}
+
 export const sizeOf = (data: Binary) => (data instanceof Blob ? data.size : data.length)
 
 export async function readBinary(data: Binary): Promise<Uint8Array<ArrayBuffer>> {

@@ -1,6 +1,6 @@
 // The calling tab's side of files: it encrypts, transfers, verifies and decrypts them, and the device keeps them.
 import { unlessAborted, within } from '../base/async.js'
-import { copyToBinary, hasBinaryBlobs, readBinary, sizeOf, toBinary, type Binary } from '../base/binary.js'
+import { copyToBinary, free, hasBinaryBlobs, readBinary, sizeOf, toBinary, type Binary } from '../base/binary.js'
 import { equal, importKey } from '../base/bytes.js'
 import { CatbirdError, ignore, toError } from '../base/errors.js'
 import { checkAppearance } from '../content/appearance.js'
@@ -64,7 +64,9 @@ export async function upload(
   signal?.throwIfAborted()
   const { file, ref, bytes } = await encrypt(convoId, checked)
   const id = await putBytes(gateway, bytes, { ...forPlaintext(options), convoId, sha256: ref.sha256, patient: true })
-  await gateway.call('keepFile', ref, toBinary(bytes), UPLOADED_MS).catch(ignore('StoreFull'))
+  const kept = toBinary(bytes)
+  free(bytes, kept)
+  await gateway.call('keepFile', ref, kept, UPLOADED_MS).catch(ignore('StoreFull'))
   return { ...file, url: fileUrl(convoId, id) }
 }
 
@@ -157,7 +159,11 @@ async function encrypt(convoId: string, { content, ...fields }: Checked) {
   const key = crypto.getRandomValues(new Uint8Array(KEY_BYTES))
   const nonce = crypto.getRandomValues(new Uint8Array(NONCE_BYTES))
   const plaintext = await readBinary(content).catch(unreadable)
-  const bytes = new Uint8Array(await crypto.subtle.encrypt(gcm(nonce), await importKey(key), plaintext))
+  // WebCrypto works on a copy, which Node frees only in the next turn of the event loop. The small digest waits for that.
+  const encrypting = crypto.subtle.encrypt(gcm(nonce), await importKey(key), plaintext)
+  free(plaintext, content)
+  const bytes = new Uint8Array(await encrypting)
+  await digest(key)
   const ref: FileRef = { convoId, sha256: await digest(bytes), size: bytes.length }
   const file: Attachment = {
     url: unsentUrl(ref),
