@@ -24,6 +24,7 @@ export { subscribeInBrowser } from './client/pushmanager.js'
 export type * from './mls/engine.js'
 export { CatbirdError, type ClientErrorCode, type ErrorCode } from './base/errors.js'
 export { mediaKindOf, type MediaKind } from './media/kind.js'
+export { removeMetadata } from './media/metadata.js'
 export {
   prepareGroupPicture,
   preparePicture,
