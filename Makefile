@@ -182,7 +182,7 @@ step-client-more: client-js mlscheck
 
 step-client-long: mlscheck
 	@LONG=1 $(MAKE) --no-print-directory client-js
-	@LONG=1 NEED_CHROMIUM=1 $(WITH_DEMO) $(NPM) run --silent test:long
+	@LONG=1 NEED_CHROMIUM=1 NEED_JQ=1 $(WITH_DEMO) $(NPM) run --silent test:long
 
 step-unifiedpush: client-js demo-race
 	@ntfy=$$(sh tools/ntfy.sh) && NTFY=$$ntfy $(WITH_DEMO) $(NPM) run --silent test:unifiedpush

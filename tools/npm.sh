@@ -1,6 +1,6 @@
 #!/bin/sh
 # Runs npm in clients/typescript, or in clients/$PACKAGE. It first installs what is missing:
-# Node 26 or later, the dependencies, Chromium if NEED_CHROMIUM is set, and ffmpeg if NEED_FFMPEG is.
+# Node 26 or later, the dependencies, and Chromium, ffmpeg or jq if NEED_CHROMIUM, NEED_FFMPEG or NEED_JQ is set.
 # Node comes from conda-forge if there is micromamba, and else from its makers: that of Debian 12 and
 # Ubuntu 24.04 is too old. System packages need root and apt.
 set -eu
@@ -38,6 +38,7 @@ if [ -n "${NEED_CHROMIUM:-}" ] && [ -z "${CHROMIUM:-}" ]; then
   require chromium "install it, or set CHROMIUM to the path of Chrome"
 fi
 [ -z "${NEED_FFMPEG:-}" ] || require ffmpeg "install it"
+[ -z "${NEED_JQ:-}" ] || require jq "install it"
 
 cd "clients/${PACKAGE:-typescript}"
 if ! cmp -s package-lock.json node_modules/.installed; then

@@ -7,7 +7,7 @@ const RETRY_MS = 1000
 /** How often to look for the successor of a chat, which the account joins a moment after the replacement. */
 const SUCCESSOR_LOOKS = 20
 
-const fold = (name: string) =>
+export const fold = (name: string) =>
   name.normalize('NFKC').replaceAll('\ufe0f', '').replace(/[‘’]/g, "'").trim().replace(/\s+/g, ' ').toLowerCase()
 
 /** Returns the handle of an account if it can be verified now, and otherwise its DID. */

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Reply } from './holder.js'
 import { SOCKET } from './home.js'
 import type { Context, Operations, Progress } from './operations.js'
-import { warn } from './terminal.js'
+import { toJson, warn } from './terminal.js'
 
 const TIMEOUT_MS = 60_000
 const MAX_PAUSE_MS = 200
@@ -20,6 +20,9 @@ export interface CallOptions {
   /** The call fails with the code TimedOut after this time without progress. With 0, a running operation has no limit. */
   timeoutMs?: number
   onProgress?: (progress: Progress) => unknown
+  signal?: AbortSignal
+  /** Leaves out the warnings, which another call of this process prints. */
+  isQuiet?: boolean
 }
 
 const timedOut = (message: string) => Object.assign(new Error(message), { code: 'TimedOut' })
@@ -43,20 +46,20 @@ export class Connection {
   async call<N extends keyof Operations>(
     name: N,
     args: Arguments<N>,
-    { timeoutMs = TIMEOUT_MS, onProgress }: CallOptions = {},
+    { timeoutMs = TIMEOUT_MS, onProgress, signal, isQuiet }: CallOptions = {},
   ): Promise<Awaited<ReturnType<Operations[N]>>> {
     for (let since = performance.now(); performance.now() - since < (timeoutMs || TIMEOUT_MS);) {
-      const socket = connect(SOCKET).setTimeout(timeoutMs)
+      const socket = connect({ path: SOCKET, signal }).setTimeout(timeoutMs)
       socket.once('timeout', () =>
         socket.destroy(timedOut(socket.bytesRead ? `no progress for ${String(timeoutMs / 1000)} seconds` : PAUSED)),
       )
       try {
         for await (const line of createInterface(socket)) {
           const { ready, done, result, error, ...progress } = JSON.parse(line) as Reply
-          if (ready) socket.write(`${JSON.stringify([name, ...args])}\n`)
+          if (ready) socket.write(`${toJson([name, ...args])}\n`)
           if (done) return result as Awaited<ReturnType<Operations[N]>>
           if (error) throw errorOf(error)
-          if (progress.warning) warn(progress.warning)
+          if (progress.warning && !isQuiet) warn(progress.warning)
           await onProgress?.(progress)
         }
       } catch (error) {
@@ -66,6 +69,7 @@ export class Connection {
         if (socket.bytesWritten > 0) since = performance.now()
         socket.destroy()
       }
+      signal?.throwIfAborted()
       if (!(await this.#open())) await sleep(Math.random() * MAX_PAUSE_MS)
     }
     throw timedOut(PAUSED)
@@ -81,8 +85,12 @@ export class Connection {
     if (this.#isClosed) await new Promise(() => undefined) // The process is about to exit.
     if (await this.#holder) return false
     this.#holder ??= this.mode === 'apart' ? this.#openApart() : this.#openHere()
-    const holder = await this.#holder
-    if (!holder) this.#holder = undefined
+    let holder
+    try {
+      holder = await this.#holder
+    } finally {
+      if (!holder) this.#holder = undefined
+    }
     return holder !== undefined
   }
 
@@ -95,7 +103,7 @@ export class Connection {
       setFlagsFromString('--no-opt --no-wasm-tier-up --no-wasm-dynamic-tiering')
       void sleep(UNOPTIMIZED_MS, '--opt', { ref: false }).then(setFlagsFromString)
     }
-    return (await import('./holder.js')).Holder.open()
+    return (await import('./holder.js')).Holder.open(() => (this.#holder = undefined))
   }
 
   async #openApart(): Promise<Holding | undefined> {

@@ -4,7 +4,7 @@ import { existsSync, rmSync } from 'node:fs'
 import { CatbirdError, type Catbird } from '@catbird/client'
 import { findAccount, openWithAgent, type AtprotoAgent } from '@catbird/client/atproto'
 import { fileStore } from '@catbird/client/node'
-import { HOOKS, readSettings, replaceFile, SETTINGS, STORE, type Settings } from './home.js'
+import { HOOKS, readSettings, replaceFile, SETTINGS, SPOOL, STORE, type Settings } from './home.js'
 
 const TIMEOUT_MS = 15_000
 
@@ -89,7 +89,7 @@ export async function logOut(force: boolean): Promise<void> {
     throw new Error(`${obstacle}. To log out anyway, add --force`)
   }
   await me.signOut()
-  for (const name of [STORE, HOOKS, SETTINGS]) rmSync(name, { recursive: true, force: true })
+  for (const name of [STORE, HOOKS, SPOOL, SETTINGS]) rmSync(name, { recursive: true, force: true })
 }
 
 async function obstacleToLogout(me: Catbird): Promise<string | undefined> {

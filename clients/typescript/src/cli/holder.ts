@@ -4,13 +4,13 @@ import { rmSync } from 'node:fs'
 import { createServer, type Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { CatbirdError, type Catbird, type Conversation } from '@catbird/client'
+import { CatbirdError, type Catbird } from '@catbird/client'
 import { openDevice } from './device.js'
 import { readSettings, SOCKET } from './home.js'
 import { operations, type Context, type Operations, type Progress } from './operations.js'
 import { Outage } from './outage.js'
-import { clearRefused } from './refused.js'
-import { warn } from './terminal.js'
+import { Refused } from './refused.js'
+import { toJson, warn } from './terminal.js'
 
 /** How long a holder whose own command is done still serves other commands. They then open the store themselves. */
 const LINGER_MS = 5000
@@ -35,20 +35,23 @@ export class Holder {
   readonly #sockets = new Set<Socket>()
   /** The connections whose operation never ends. */
   readonly #watchers = new Set<Socket>()
-  /** The chats that wait for clearRefused(), which handles one at a time. */
-  readonly #refused = new Set<Conversation>()
-  #clearing = Promise.resolve()
+  readonly #refused: Refused
 
   private constructor(
     private readonly me: Catbird,
     private readonly outage: Outage,
+    onFailure: () => void,
   ) {
+    this.#refused = new Refused(me, warning => {
+      this.#warn(warning)
+    })
     me.on('error', (error, chat) => {
+      if (error.temporary && error.code === 'QuotaExceeded')
+        this.#warn(`messages wait in the outbox, because ${error.message}`, this.#sockets)
       if (error.temporary) return
       if (error.code !== 'ConvoReplaced') this.#warn(error.message)
-      if (chat) this.#onRefused(chat)
+      if (chat) this.#refused.review(chat)
     })
-    for (const chat of me.conversations()) if (chat.info.replacedBy) this.#onRefused(chat)
     me.on('gap', (chat, { reason }) => {
       this.#warn(`messages of ${chat.id} are missing (${reason})`)
     })
@@ -59,26 +62,35 @@ export class Holder {
     me.on('deviceRemoved', check)
     me.on('close', error => {
       for (const socket of this.#sockets) fail(socket, error)
+      if (error.code === 'Closed') return
+      this.#server.close()
+      onFailure()
     })
   }
 
-  /** Returns undefined if another process has the store. */
-  static async open(): Promise<Holder | undefined> {
+  /** Returns undefined if another process has the store. After `onFailure`, the store is free to be opened again. */
+  static async open(onFailure: () => void): Promise<Holder | undefined> {
     const settings = readSettings()
     const me = await openDevice(settings).catch((error: unknown) => {
       if (!(error instanceof CatbirdError && error.code === 'StoreLocked')) throw error
     })
     if (!me) return undefined
-    const holder = new Holder(me, new Outage(me, settings.service))
+    const holder = new Holder(me, new Outage(me, settings.service), onFailure)
     rmSync(SOCKET, { force: true }) // A process that was killed leaves its socket file behind.
-    await once(holder.#server.listen(SOCKET), 'listening')
+    try {
+      await holder.#refused.start()
+      await once(holder.#server.listen(SOCKET), 'listening')
+    } catch (error) {
+      await me.close()
+      throw error
+    }
     return holder
   }
 
   async close(): Promise<void> {
     const closed = once(this.#server.close(), 'close')
     for (const socket of this.#watchers) socket.destroy()
-    await Promise.race([closed.then(() => this.#clearing), sleep(LINGER_MS, undefined, { ref: false })])
+    await Promise.race([closed.then(() => this.#refused.settled()), sleep(LINGER_MS, undefined, { ref: false })])
     for (const socket of this.#sockets) socket.destroy()
     // `info.unsent` lags while a conversation imports shared history. A client that has closed itself cannot count.
     const unsent = await this.me.countUnsent().catch(() => 0)
@@ -121,7 +133,7 @@ export class Holder {
           })
       })
     const catchUp = () => this.outage.catchUp(name, signal)
-    const context: Context = { me: this.me, signal, report, catchUp, onRefused: this.#onRefused }
+    const context: Context = { me: this.me, signal, report, catchUp, refused: this.#refused }
     this.outage.watch(name, context)
     const all: Record<Request[0], (context: Context, ...args: never[]) => unknown> = operations
     return await all[name](context, ...(args as never[]))
@@ -134,23 +146,13 @@ export class Holder {
     return deviceRemoved || signedOut
   }
 
-  readonly #onRefused = (chat: Conversation): void => {
-    if (this.#refused.has(chat)) return
-    this.#refused.add(chat)
-    this.#clearing = this.#clearing.then(async () => {
-      this.#refused.delete(chat)
-      await clearRefused(this.me, chat, this.#warn).catch((error: unknown) => {
-        this.#warn(`a message to ${chat.id} was not sent: ${failureOf(error).message}`)
-      })
-    })
-  }
-
-  readonly #warn = (warning: string): void => {
-    for (const socket of this.#watchers) if (!socket.writableNeedDrain) socket.write(encode({ warning }))
+  #warn(warning: string, sockets = this.#watchers): void {
+    for (const socket of sockets) if (socket.writable && !socket.writableNeedDrain) socket.write(encode({ warning }))
   }
 }
 
-const encode = (reply: Reply) => `${JSON.stringify(reply)}\n`
+/** toJson() also escapes U+2028, at which the reader would end the line. */
+const encode = (reply: Reply) => `${toJson(reply)}\n`
 
 export function failureOf(error: unknown): NonNullable<Reply['error']> {
   const { code, message = String(error) } = Object(error) as Partial<CatbirdError>

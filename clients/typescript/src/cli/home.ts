@@ -8,6 +8,7 @@ export const SOCKET = 'catbird.socket'
 export const STORE = 'catbird-store'
 export const SETTINGS = 'catbird-login.json'
 export const HOOKS = 'catbird-hooks'
+export const SPOOL = 'catbird-spool'
 
 /** The settings that `catbird login` stores. They include no password or token: the device signs in with its key. */
 export interface Settings {

@@ -1,4 +1,4 @@
-// The files of the webhooks: a secret for each chat, the address of `catbird serve`, and the used idempotency keys.
+// The files of the webhooks: two secrets for each chat, the address of `catbird serve`, and the used idempotency keys.
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto'
 import { appendFileSync, mkdirSync, rmSync } from 'node:fs'
 import { HOOKS, readIfPresent, replaceFile } from './home.js'
@@ -10,12 +10,18 @@ const KEPT_KEYS = 20_000
 
 const digest = (text: string) => createHash('sha256').update(text).digest()
 
-/** Returns the oldest URL of a chat. `ids` are those of its predecessors and its own. With `renew`, all their URLs end. */
-export function hookUrl(ids: string[], renew: boolean, defaultAddress: string): string {
+const fileOf = (convoId: string, isForReading: boolean) => `${HOOKS}/${convoId}${isForReading ? '.read' : ''}`
+
+/** Ends both kinds of URLs of these chats. */
+export function endUrls(ids: string[]): void {
+  for (const id of ids) for (const isForReading of [false, true]) rmSync(fileOf(id, isForReading), { force: true })
+}
+
+/** Returns the oldest URL of a chat. `ids` are those of its predecessors and its own. */
+export function hookUrl(ids: string[], isForReading: boolean, defaultAddress: string): string {
   mkdirSync(HOOKS, { recursive: true })
-  const convoId = String(ids.find(id => readIfPresent(`${HOOKS}/${id}`)) ?? ids.at(-1))
-  if (renew) for (const id of ids) rmSync(`${HOOKS}/${id}`, { force: true })
-  const file = `${HOOKS}/${convoId}`
+  const convoId = String(ids.find(id => readIfPresent(fileOf(id, isForReading))) ?? ids.at(-1))
+  const file = fileOf(convoId, isForReading)
   let secret = readIfPresent(file)
   if (!secret) replaceFile(file, (secret = randomBytes(24).toString('base64url')))
   return `http://${readIfPresent(ADDRESS) ?? defaultAddress}/${convoId}/${secret}`
@@ -26,11 +32,16 @@ export function noteAddress(address: string): void {
   replaceFile(ADDRESS, address)
 }
 
-/** Returns the id of the chat whose URL has this path. */
-export function chatOfPath(path: string): string | undefined {
-  const [, convoId, given = ''] = /^\/([0-9a-f]{1,128})\/([\w-]+)\/?(\?|$)/.exec(path) ?? []
-  const secret = convoId && readIfPresent(`${HOOKS}/${convoId}`)
-  return secret && timingSafeEqual(digest(secret), digest(given)) ? convoId : undefined
+/** Returns what the path of a request gives access to, or undefined if its secret is wrong. */
+export function accessOf(path: string) {
+  const [, chat, given = '', file = '', query = ''] =
+    /^\/([0-9a-f]{1,128})\/([\w-]+)(?:\/([^?]*))?(?:\?(.*))?$/.exec(path) ?? []
+  if (!chat) return undefined
+  const isForReading = [false, true].find(kind => {
+    const secret = readIfPresent(fileOf(chat, kind))
+    return secret && timingSafeEqual(digest(secret), digest(given))
+  })
+  return isForReading === undefined || (file && !isForReading) ? undefined : { chat, isForReading, file, query }
 }
 
 export const idOfKey = (convoId: string, key: string) => digest(`${convoId} ${key}`).toString('base64url', 0, 18)

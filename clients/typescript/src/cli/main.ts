@@ -1,19 +1,33 @@
 #!/usr/bin/env node
 // The command `catbird`. It loads the library only if no other command has opened the device.
-import { readFileSync } from 'node:fs'
+import { createReadStream, createWriteStream, readFileSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { pipeline } from 'node:stream/promises'
 import { InvalidArgumentError, Option, program } from 'commander'
 import type { LoginOptions } from './device.js'
-import { enterHome } from './home.js'
+import { enterHome, readSettings } from './home.js'
 import { Connection } from './connection.js'
-import type { Progress, ShownMessage, TailStart } from './operations.js'
+import type { Progress } from './operations.js'
+import type { ShownMessage, TailStart } from './reading.js'
 import { readInput, send } from './send.js'
+import { Spool } from './spool.js'
 import { indented, oneLine, print, toJson, warn } from './terminal.js'
 
 const ADDRESS = '127.0.0.1:8477'
 const CHAT = 'the name or id of a chat, or the handle of an account'
+const ACCOUNTS = 'handles or DIDs'
 
 const connection = new Connection()
+/** Where the command was started. It then changes to the device's directory. */
+const directory = process.cwd()
 const { version } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as { version: string }
+
+interface SendOptions {
+  file?: string[]
+  timeout: number
+  reply?: string
+  keepMetadata?: boolean
+}
 
 function enter(): void {
   enterHome(program.opts<{ home?: string }>().home)
@@ -26,11 +40,12 @@ function wholeNumber(min: number, max: number) {
   }
 }
 
+// Swedish dates look like ISO 8601.
+const timeOf = (at: string) => new Date(at).toLocaleString('sv', { dateStyle: 'short', timeStyle: 'short' })
+
 function lineOf({ at, from, text, files }: ShownMessage): string {
-  // Swedish dates look like ISO 8601.
-  const time = new Date(at).toLocaleString('sv', { dateStyle: 'short', timeStyle: 'short' })
   const parts = [indented(text), ...files.map(({ name }) => `[${oneLine(name) || 'file'}]`)]
-  return `${time} ${oneLine(from)}: ${parts.filter(Boolean).join(' ')}`
+  return `${timeOf(at)} ${oneLine(from)}: ${parts.filter(Boolean).join(' ')}`
 }
 
 async function exit(code: number): Promise<never> {
@@ -86,18 +101,20 @@ program
 
 program
   .command('chats')
-  .description('list the chats and invitations')
+  .description('list the chats, the invitations and the requests that wait')
   .option('--json', 'print a line of JSON for each')
   .action(async ({ json }: { json?: boolean }) => {
     enter()
-    const chats = await connection.call('chats', [])
-    if (chats.length === 0) warn('there is no chat yet. After catbird join LINK, a member must let this account in')
+    const { chats, asked } = await connection.call('chats', [])
+    if (chats.length + asked.length === 0) warn('there is no chat yet: run catbird join LINK, or catbird create NAME')
     for (const chat of chats) {
       const state = chat.accepted
-        ? `${String(chat.members)} members`
+        ? `${String(chat.members)} ${chat.members === 1 ? 'member' : 'members'}${chat.requests ? `, ${String(chat.requests)} asking to join` : ''}`
         : `invitation from ${chat.invitedBy ?? 'somebody'}`
       await print(json ? toJson(chat) : oneLine(`${chat.id}  ${chat.name}  (${state})`))
     }
+    for (const one of asked)
+      await print(json ? toJson(one) : oneLine(`-  ${one.name}  (${one.waitsFor} has yet to let this account in)`))
   })
 
 program
@@ -108,11 +125,13 @@ program
   .argument('<chat>', CHAT)
   .argument('[text...]', 'the message, in which a final - stands for the input (default: -)')
   .option('-f, --file <path>', 'attach a file (repeatable)', (path, paths?: string[]) => [...(paths ?? []), path])
+  .option('--keep-metadata', 'send pictures and videos as they are, with any location in them')
+  .option('--reply <id>', 'answer this message')
   .option('--timeout <seconds>', 'give up after this time without progress', wholeNumber(1, 86_400), 60)
-  .action(async (chat: string, words: string[], { file = [], timeout }: { file?: string[]; timeout: number }) => {
-    const input = await readInput(words, file)
+  .action(async (chat: string, words: string[], { file = [], timeout, ...options }: SendOptions) => {
     enter()
-    await send(connection, chat, input, timeout * 1000)
+    using spool = new Spool()
+    await send(connection, { chat, ...options, ...(await readInput(spool, words, file, directory)) }, timeout * 1000)
   })
 
 program
@@ -127,45 +146,121 @@ program
     connection.mode = 'apart'
     const start: TailStart = { last }
     async function onProgress({ position, message }: Progress) {
-      if (position) start.position = position
+      if (position) start.after = position
       if (message) await print(json ? toJson(message) : lineOf(message))
     }
     await connection.call('tail', [chat, start], { timeoutMs: 0, onProgress })
   })
 
 program
+  .command('save')
+  .description('save a file of a chat')
+  .argument('<chat>', CHAT)
+  .argument('<file>', 'the name of the newest such file, or MESSAGE_ID/0 for the first file of a message')
+  .option('-o, --output <path>', 'write it here, or with - to the output (default: a new file with its name)')
+  .action(async (chat: string, file: string, { output }: { output?: string }) => {
+    enter()
+    using spool = new Spool()
+    const path = spool.create()
+    const name = (await connection.call('save', [chat, file, path])) || 'file'
+    const flags = output ? 'w' : 'wx' // A name that the sender has chosen never replaces a file.
+    const target = output === '-' ? process.stdout : createWriteStream(resolve(directory, output ?? name), { flags })
+    await pipeline(createReadStream(path), target, { end: output !== '-' })
+    if (!output) await print(oneLine(name))
+  })
+
+program
   .command('serve')
-  .description('turn webhooks into messages')
+  .description('let programs post and read over HTTP')
   .option('--listen <address>', 'the address and port', ADDRESS)
   .action(async ({ listen }: { listen: string }) => {
     enter()
     exitOnSignals()
     connection.mode = 'lasting'
-    await connection.call('check', [])
-    const address = await (await import('./serve.js')).serve(connection, listen)
-    await print(`Listening on http://${address}. Run catbird hook CHAT for the secret URL of a chat.`)
-    await connection.call('hold', [], { timeoutMs: 0 })
+    await (await import('./serve.js')).serve(connection, listen)
   })
 
 program
   .command('hook')
   .description('print the secret URL at which catbird serve posts to a chat')
   .argument('<chat>', CHAT)
-  .option('--renew', 'replace the URL')
-  .action(async (chat: string, { renew = false }: { renew?: boolean }) => {
+  .option('--read', 'print the URL that reads the chat instead')
+  .option('--renew', 'first end all URLs of the chat, for posting and for reading')
+  .action(async (chat: string, { read = false, renew }: { read?: boolean; renew?: boolean }) => {
     enter()
-    const ids = await connection.call('find', [chat])
-    await print((await import('./hooks.js')).hookUrl(ids, renew, ADDRESS))
+    const [ids, { endUrls, hookUrl }] = [await connection.call('find', [chat, read]), await import('./hooks.js')]
+    if (renew) endUrls(ids)
+    await print(hookUrl(ids, read, ADDRESS))
   })
 
 program
-  .command('approve')
-  .description('trust members whose addition this device cannot verify')
-  .argument('<chat>', CHAT)
-  .argument('<accounts...>', 'the members')
-  .action(async (chat: string, accounts: string[]) => {
+  .command('create')
+  .description('create a group, and print its id')
+  .argument('<name>', 'of the group')
+  .argument('[accounts...]', `the ${ACCOUNTS} of those to invite`)
+  .option('--history', 'let new members read earlier messages')
+  .action(async (name: string, accounts: string[], { history = false }: { history?: boolean }) => {
     enter()
-    await connection.call('approve', [chat, accounts])
+    await print(await connection.call('create', [name, accounts, history]))
+  })
+
+program
+  .command('link')
+  .description('print a link with which people can ask to join a group')
+  .argument('<chat>', CHAT)
+  .option('--app <url>', 'the chat app that opens the link (default: the address of the server)')
+  .option('--off', 'end the link and its requests')
+  .action(async (chat: string, { app, off = false }: { app?: string; off?: boolean }) => {
+    enter()
+    const link = await connection.call('link', [chat, app ?? readSettings().service, off])
+    if (link?.full) warn('the link takes no more requests: let some in, or end it with --off')
+    if (link) await print(link.url)
+  })
+
+program
+  .command('requests')
+  .description('list who asks to join a group')
+  .argument('<chat>', CHAT)
+  .option('--json', 'print a line of JSON for each')
+  .action(async (chat: string, { json }: { json?: boolean }) => {
+    enter()
+    for (const one of await connection.call('requests', [chat]))
+      await print(
+        json ? toJson(one) : oneLine(`${one.from}  ${timeOf(one.at)}${one.wasMember ? '  (former member)' : ''}`),
+      )
+  })
+
+function forAccounts(
+  name: string,
+  description: string,
+  run: (chat: string, accounts: string[]) => Promise<void>,
+): void {
+  program
+    .command(name)
+    .description(description)
+    .argument('<chat>', CHAT)
+    .argument('<accounts...>', ACCOUNTS)
+    .action(async (chat: string, accounts: string[]) => {
+      enter()
+      await run(chat, accounts)
+    })
+}
+
+forAccounts('admit', 'let in those who ask to join', (chat, who) => connection.call('answer', [chat, who, true]))
+forAccounts('refuse', 'refuse their requests', (chat, who) => connection.call('answer', [chat, who, false]))
+forAccounts('add', 'invite accounts to a group', (chat, who) => connection.call('add', [chat, who]))
+forAccounts('remove', 'remove members from a group', (chat, who) => connection.call('remove', [chat, who]))
+forAccounts('approve', 'trust members whose addition this device cannot verify', (chat, who) =>
+  connection.call('approve', [chat, who]),
+)
+
+program
+  .command('leave')
+  .description('leave a chat, or decline an invitation')
+  .argument('<chat>', CHAT)
+  .action(async (chat: string) => {
+    enter()
+    await connection.call('leave', [chat])
   })
 
 program
@@ -179,6 +274,7 @@ program
 
 // Writing fails once the program that reads the output, such as head, has exited.
 process.stdout.on('error', () => void exit(0))
+process.stderr.on('error', () => undefined) // The log may be on a full disk.
 try {
   await program.parseAsync()
   await exit(0)

@@ -6,15 +6,15 @@ import type { Context, Operations } from './operations.js'
 const RETRY_MS = 1000
 const WAITS = 'waiting for it'
 
-/** What each operation does during an outage. The other operations do not report one. */
+/** What these operations do during an outage, which all others wait out. With '', the outage is not reported. */
 const MEANWHILE: Partial<Record<keyof Operations, string>> = {
-  send: WAITS,
-  join: WAITS,
-  approve: WAITS,
   chats: 'using the stored chats',
   find: 'using the stored chats',
+  save: 'using the stored chats',
   tail: 'new messages appear when it is back',
   hold: 'messages wait in the outbox',
+  enqueue: '',
+  check: '',
 }
 
 export class Outage {
@@ -35,7 +35,7 @@ export class Outage {
 
   /** Reports the start and the end of each outage until the operation's connection closes. */
   watch(name: keyof Operations, { signal, report }: Pick<Context, 'signal' | 'report'>): void {
-    const meanwhile = MEANWHILE[name]
+    const meanwhile = MEANWHILE[name] ?? WAITS
     if (!meanwhile) return
     const server = `the server at ${this.service}`
     const listener = () =>
@@ -46,9 +46,9 @@ export class Outage {
     this.me.reconnect() // The client's own next attempt can be half a minute away.
   }
 
-  /** Catches up with the server. During an outage, it waits or returns at once, depending on the operation. */
-  async catchUp(name: keyof Operations, signal: AbortSignal): Promise<void> {
-    const waits = MEANWHILE[name] === WAITS
+  /** Catches up with the server. During an outage, it waits or returns false at once, depending on the operation. */
+  async catchUp(name: keyof Operations, signal: AbortSignal): Promise<boolean> {
+    const waits = !(name in MEANWHILE)
     // The client itself reports a failure only after several attempts.
     const down = new Promise<void>(resolve => {
       if (!waits) this.#onChange(signal, resolve)
@@ -57,13 +57,14 @@ export class Outage {
       try {
         await Promise.race([this.me.catchUp(), down])
         if (this.me.online) this.#set(false) // Once the chats are listed, catchUp() also succeeds offline.
-        return
+        break
       } catch (error) {
         if (!(error instanceof CatbirdError && error.temporary)) throw error
         this.#set(true)
         if (waits) await sleep(RETRY_MS, undefined, { signal })
       }
     }
+    return !this.#isDown
   }
 
   #onChange(signal: AbortSignal, listener: () => void): void {

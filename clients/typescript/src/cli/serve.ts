@@ -1,98 +1,125 @@
-// The HTTP server that turns webhooks into messages.
-import { randomUUID } from 'node:crypto'
+// The HTTP server of `catbird serve`: its routes, its status codes and its log.
 import { once } from 'node:events'
-import { createServer, type IncomingMessage } from 'node:http'
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { chatOfPath, idOfKey, noteAddress, StoredIds } from './hooks.js'
+import { unescape } from 'node:querystring'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { Connection } from './connection.js'
-import { textOf } from './payloads.js'
-import { readUpTo, warn } from './terminal.js'
+import { sendFile, streamMessages } from './feed.js'
+import { accessOf, noteAddress } from './hooks.js'
+import { BadRequest, fieldsOf } from './payloads.js'
+import { print, toJson, warn } from './terminal.js'
+import { Webhooks } from './webhook.js'
 
-const MAX_BODY_BYTES = 256 * 1024
-/** Each chat takes a burst of this many messages, and then `RATE` a second. */
-const BURST = 100
-const RATE = 40
 const MAX_CONNECTIONS = 256
 const TIMEOUT_MS = 10_000
-/** The log has each refusal at most once in this time. */
+/** Within this time, the log counts the repetitions of a line instead of printing them. */
 const QUIET_MS = 60_000
+const MAX_COUNTED_LINES = 1000
+const REOPEN_MS = 1000
 
-type Answer = [status: number, text: string]
-
-/** The errors' own messages are only logged, because they can name members. */
-const ANSWER_TO_ERROR: Record<string, Answer | undefined> = {
-  QueueFull: [429, 'the outbox of the chat is full: try again later'],
+/**
+ * Any other error gets 503, because senders such as Alertmanager repeat a request only after a 5xx. Without a text
+ * here, the answer has the error's own message. Other messages are only logged, because they can name members.
+ */
+const ANSWERS: Record<string, [status: number, text?: string] | undefined> = {
+  InvalidRequest: [400],
   NotAuthorized: [403, 'only admins can write in the group'],
+  UploadsDisabled: [403],
+  UploadNotFound: [404],
   NotMember: [410, 'the account is no longer in the chat'],
   ConvoNotFound: [410, 'the account is no longer in the chat'],
-  NotAccepted: [409, 'the account must first accept its invitation: see the log of catbird serve'],
-  UnconfirmedMembers: [409, 'a member must first be approved: see the log of catbird serve'],
-  ERR_ENCODING_NOT_SUPPORTED: [415, 'the charset is unknown'],
+  FileDamaged: [410],
+  UploadTooLarge: [413],
+  PictureUnreadable: [415],
+  VideoUnreadable: [415],
+  TooFast: [503],
+  QueueFull: [503],
+  NotAccepted: [503, 'the account must first accept its invitation: see the log of catbird serve'],
+  UnconfirmedMembers: [503, 'a member must first be approved: see the log of catbird serve'],
 }
 
-/** Listens on `address`, and returns the bound address with the actual port. */
-export async function serve(connection: Connection, address: string): Promise<string> {
+const repetitions = new Map<string, number>()
+
+function log(line: string): void {
+  const count = repetitions.get(line)
+  if (count === undefined) warn(line)
+  if (repetitions.size >= MAX_COUNTED_LINES) logRepetitions()
+  repetitions.set(line, count === undefined ? 0 : count + 1)
+}
+
+function logRepetitions(): void {
+  for (const [line, count] of repetitions) if (count > 0) warn(`${line} (repeated: ${String(count)})`)
+  repetitions.clear()
+}
+
+function refuse(response: ServerResponse, chat: string | undefined, error: unknown): void {
+  if (response.destroyed) return
+  const { code = '', message } = error as Error & { code?: string }
+  const [status, text = message] =
+    error instanceof BadRequest
+      ? [error.status]
+      : (ANSWERS[code] ?? [503, 'try again later: see the log of catbird serve'])
+  log(`a request${chat ? ` for ${chat}` : ''} was refused with ${String(status)}: ${message}`)
+  if (response.headersSent) {
+    response.socket?.end() // The stream lacks its last chunk, so the reader sees that it has failed.
+    return
+  }
+  if (status === 503) response.setHeader('retry-after', '1')
+  if (!chat) response.setHeader('connection', 'close') // Without a secret, nobody can occupy a connection for long.
+  response.req.resume()
+  response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' }).end(`${text}\n`)
+}
+
+/** Listens on `address`, and keeps the device open. It ends only with an error. */
+export async function serve(connection: Connection, address: string): Promise<never> {
   const [, host = '127.0.0.1', port] = /^(?:\[?(.+?)\]?:|:)?(\d{1,5})$/.exec(address.trim()) ?? []
   if (!port) throw new Error('--listen needs a port, or an address and a port, such as 127.0.0.1:8477')
-  const stored = new StoredIds()
-  /** For each chat that has a URL, the time at which its burst is available again. */
-  const restedAt = new Map<string, number>()
+  await connection.call('check', [])
+  const webhooks = new Webhooks(connection)
 
-  function isWithinRate(chat: string): boolean {
-    const now = performance.now()
-    const at = Math.max(restedAt.get(chat) ?? 0, now) + 1000 / RATE
-    if (at - now > (1000 * BURST) / RATE) return false
-    restedAt.set(chat, at)
-    return true
+  async function answer(request: IncomingMessage, response: ServerResponse, access?: ReturnType<typeof accessOf>) {
+    const { method = '', url = '' } = request
+    if (url === '/health' && ['GET', 'HEAD'].includes(method)) {
+      const health = toJson(await connection.call('check', [], { timeoutMs: TIMEOUT_MS }))
+      return response.setHeaders(new Headers({ 'content-type': 'application/json', connection: 'close' })).end(health)
+    }
+    if (!access) throw new BadRequest('no chat has this URL: catbird hook CHAT prints it', 404)
+    const { chat, isForReading, file } = access
+    const query = new URLSearchParams(fieldsOf(access.query))
+    if (isForReading && method !== 'GET') throw new BadRequest('this URL only reads: send a GET', 405)
+    if (isForReading)
+      return file
+        ? sendFile(connection, response, chat, unescape(file))
+        : streamMessages(connection, response, chat, query)
+    if (method !== 'POST' && method !== 'PUT') throw new BadRequest('this URL only posts: send a POST', 405)
+    await webhooks.post(request, chat, query)
+    return response.setHeader('content-type', 'text/plain').end('ok') // Programs for Slack's webhooks expect this text.
   }
 
-  async function answer(request: IncomingMessage): Promise<Answer> {
-    const chat = chatOfPath(request.url ?? '')
-    if (!chat) return [404, 'no chat has this URL: catbird hook CHAT prints it']
-    if (request.method !== 'POST' && request.method !== 'PUT') return [405, 'send a POST']
-    const key = request.headers['idempotency-key']
-    const id = key ? idOfKey(chat, String(key)) : randomUUID()
-    if (stored.has(id)) return [200, 'ok']
-    if (!isWithinRate(chat)) return [429, `a chat takes ${String(RATE)} messages a second`]
-    const { 'content-type': type = '', 'content-encoding': encoding = 'identity' } = request.headers
-    const charset = /charset="?([\w-]+)/i.exec(type)?.[1]
-    if (/^multipart\//i.test(type) || encoding !== 'identity')
-      return [415, 'send the body uncompressed and in one part']
-    const body = await readUpTo(request.iterator({ destroyOnReturn: false }), MAX_BODY_BYTES)
-    if (!body) return [413, `the body must have at most ${String(MAX_BODY_BYTES)} bytes`]
-    const text = textOf(new TextDecoder(charset).decode(body), type.toLowerCase())
-    if (!text)
-      return [400, 'the body has no text: send plain text, or valid JSON in the format of Slack or Alertmanager']
-    await connection.call('enqueue', [{ chat, id, text }], { timeoutMs: TIMEOUT_MS })
-    if (key) stored.add(id)
-    return [200, 'ok'] // Programs that are written for Slack's webhooks expect this text.
-  }
-
-  const logged = new Set<string>()
-  setInterval(() => {
-    logged.clear()
-  }, QUIET_MS).unref()
-  function refusalOf({ url = '' }: IncomingMessage, error: unknown): Answer {
-    const { code = '', message } = error as Error & { code?: string }
-    const line = `webhooks for ${String(url.split('/')[1])} are refused: ${message}`
-    if (!logged.has(line)) warn(line)
-    logged.add(line)
-    return ANSWER_TO_ERROR[code] ?? [503, 'the message was not taken: see the log of catbird serve']
-  }
-
-  const limits = { requestTimeout: TIMEOUT_MS, headersTimeout: TIMEOUT_MS, connectionsCheckingInterval: 1000 }
-  const server = createServer(limits, (request, response) => {
-    void answer(request)
-      .catch((error: unknown) => refusalOf(request, error))
-      .then(([status, text]) => {
-        if (status === 429 || status === 503) response.setHeader('retry-after', '1')
-        request.resume()
-        response.writeHead(status, { 'content-type': 'text/plain' }).end(status === 200 ? text : `${text}\n`)
-      })
+  const limits = { headersTimeout: TIMEOUT_MS, connectionsCheckingInterval: 1000 }
+  const server = createServer({ ...limits, keepAlive: true, keepAliveInitialDelay: QUIET_MS }, (request, response) => {
+    const access = accessOf(request.url ?? '')
+    answer(request, response, access).catch((error: unknown) => {
+      refuse(response, access?.chat, error)
+    })
   })
   server.maxConnections = MAX_CONNECTIONS
+  server.on('drop', () => {
+    log(`a connection was refused, because ${String(MAX_CONNECTIONS)} are open`)
+  })
   await once(server.listen(Number(port), host), 'listening')
   const bound = `${host.includes(':') ? `[${host}]` : host}:${String((server.address() as AddressInfo).port)}`
   noteAddress(bound)
-  return bound
+  setInterval(logRepetitions, QUIET_MS)
+  process.once('exit', logRepetitions)
+  await print(`Listening on http://${bound}. Run catbird hook CHAT for the secret URL of a chat.`)
+
+  for (; ; await sleep(REOPEN_MS)) {
+    await connection.call('hold', [], { timeoutMs: 0 }).catch((error: unknown) => {
+      const { code = '', message } = error as Error & { code?: string }
+      if (!['StoreFailed', 'ENOSPC', 'EDQUOT'].includes(code)) throw error
+      log(`the device is closed until its store works again: ${message.replace(/, \w+ '.*/, '')}`)
+    })
+  }
 }

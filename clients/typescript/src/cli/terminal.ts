@@ -1,6 +1,5 @@
 // Text that enters or leaves through a terminal.
 import { once } from 'node:events'
-import { stripVTControlCharacters } from 'node:util'
 
 /** Control characters, and those that reorder or break a line. */
 const UNSAFE = /[\p{Cc}\u2028\u2029\u202a-\u202e\u2066-\u2069]/gu
@@ -19,14 +18,23 @@ export const indented = (text: string) =>
 
 export const toJson = (value: unknown) => oneLine(JSON.stringify(value))
 
-/** Removes the colors and the overwritten lines from the output of a program. */
-export const plainText = (output: string) =>
-  stripVTControlCharacters(output)
-    .split('\n')
-    .map(line => line.replace(/\r+$/, '').split('\r').at(-1))
-    .join('\n')
+/** Colors, cursor movements and window titles. No match reaches past the next escape, so the time is linear. */
+// eslint-disable-next-line no-control-regex -- It matches escape sequences.
+const SEQUENCE = /\x1b(\[[0-?]*[ -/]*[@-~]|\][^\x07\x1b\n]*(\x07|\x1b\\)|\(B)/g
+
+/** Removes the colors from a text, and gives it one kind of line break. */
+export const plainText = (text: string) =>
+  text
+    .replace(SEQUENCE, '')
+    .replace(/\r\r?\n|\r/g, '\n')
     .replace(/^\n+/, '')
     .trimEnd()
+
+/** Removes what a progress bar has overwritten. In a text without line feeds, carriage returns end the lines. */
+export function withoutOverwritten(output: string): string {
+  const lines = output.split('\n')
+  return lines.length > 1 ? lines.map(line => line.split('\r').findLast(plainText) ?? '').join('\n') : output
+}
 
 /** Resolves once the reader of the output has room for more. */
 export async function print(line: string): Promise<void> {
@@ -35,15 +43,4 @@ export async function print(line: string): Promise<void> {
 
 export function warn(message: string): void {
   process.stderr.write(`catbird: ${indented(message)}\n`)
-}
-
-/** Reads a stream to its end. Returns undefined as soon as the stream exceeds `maxBytes`. */
-export async function readUpTo(stream: AsyncIterable<Buffer>, maxBytes: number): Promise<Buffer | undefined> {
-  const chunks: Buffer[] = []
-  let size = 0
-  for await (const chunk of stream) {
-    if ((size += chunk.length) > maxBytes) return undefined
-    chunks.push(chunk)
-  }
-  return Buffer.concat(chunks)
 }

@@ -1,16 +1,17 @@
 // tier: long, pds
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
+import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { test } from 'node:test'
+import { promisify } from 'node:util'
 import { memoryStore, type Catbird } from '@catbird/client'
 import { openWithAgent } from '@catbird/client/atproto'
 import { launch } from '../support/browser.js'
 import { load } from './installation.js'
 import { approveOAuth, LOOPBACK_ONLY } from './network.js'
 
-test("make pds prints code that opens Alice's device, and an app in which Bob gets her invitation", async t => {
+test("make pds prints code that opens Alice's device, commands that write to her, and an app in which Bob gets her invitation", async t => {
   const child = spawn(process.execPath, ['build/test/pds/main.js'], { stdio: ['ignore', 'pipe', 'inherit'] })
   const exited = once(child, 'exit')
   t.after(() => child.kill())
@@ -26,6 +27,8 @@ test("make pds prints code that opens Alice's device, and an app in which Bob ge
   const { AtpAgent } = load<{ AtpAgent: unknown }>('@atproto/api')
   const alice: Catbird = await run(AtpAgent, openWithAgent, memoryStore)
   t.after(() => alice.close())
+  await promisify(execFile)('sh', ['-ec', printed(/In another shell:([^]*)In your own app/)], { cwd: '/' })
+  assert.equal((await alice.loadInbox())[0]?.info.directWith, await alice.resolve('builds.test'))
 
   const browser = await launch([LOOPBACK_ONLY])
   t.after(() => browser.close())

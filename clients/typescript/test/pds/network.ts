@@ -65,7 +65,8 @@ export class Network {
   /** The password of the user admin at both PDSes. */
   readonly adminPassword = randomBytes(16).toString('hex')
 
-  private readonly directory = mkdtempSync(join(tmpdir(), 'catbird-pds-'))
+  /** It is deleted when the network ends. */
+  readonly directory = mkdtempSync(join(tmpdir(), 'catbird-pds-'))
   private readonly children: ChildProcess[] = []
   private readonly failed = new AbortController()
   private readonly names = new Map<string, number>()

@@ -11,11 +11,15 @@ export class Command {
   constructor(
     readonly home: string,
     readonly program = [process.execPath, resolve('dist/cli.js')],
+    readonly directory?: string,
   ) {}
 
   spawn(args: string[], env: Record<string, string> = {}) {
     const [program = '', ...first] = this.program
-    return spawn(program, [...first, ...args], { env: { ...process.env, CATBIRD_HOME: this.home, ...env } })
+    return spawn(program, [...first, ...args], {
+      cwd: this.directory,
+      env: { ...process.env, CATBIRD_HOME: this.home, ...env },
+    })
   }
 
   async run(args: string[], input: string | Uint8Array = '', env: Record<string, string> = {}) {
