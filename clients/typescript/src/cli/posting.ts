@@ -78,7 +78,7 @@ async function upload(
 async function mentionsIn(me: Catbird, chat: Conversation, { text, mention = [] }: Post): Promise<string[]> {
   const { members } = chat.info
   const wanted = [...mention.map(name => `@${name.trim().replace(/^@/, '')}`), text].join('\n')
-  if (!/[@＠]/.test(wanted)) return []
+  if (!/(?<![a-z\d])[@＠](did:|[a-z\d-]+\.)/i.test(wanted)) return []
   const tooLate = sleep(LOOKUP_MS, undefined, { ref: false })
   const withHandle = async (did: string) => ({
     did,

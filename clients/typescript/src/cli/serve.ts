@@ -99,10 +99,12 @@ export async function serve(connection: Connection, address: string): Promise<ne
 
   const limits = { headersTimeout: TIMEOUT_MS, connectionsCheckingInterval: 1000 }
   const server = createServer({ ...limits, keepAlive: true, keepAliveInitialDelay: QUIET_MS }, (request, response) => {
-    const access = accessOf(request.url ?? '')
-    answer(request, response, access).catch((error: unknown) => {
-      refuse(response, access?.chat, error)
-    })
+    let access: ReturnType<typeof accessOf>
+    Promise.resolve()
+      .then(() => answer(request, response, (access = accessOf(request.url ?? ''))))
+      .catch((error: unknown) => {
+        refuse(response, access?.chat, error)
+      })
   })
   server.maxConnections = MAX_CONNECTIONS
   server.on('drop', () => {
