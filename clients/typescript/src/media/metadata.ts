@@ -11,8 +11,9 @@ const COLOR_NOTE = /^(\xe0\0\x10JFIF\0|\xe2..ICC_PROFILE\0|\xee..Adobe)/s // esl
 const ORIENTATION_TAG = 0x112
 
 /**
- * Returns a picture or a video without its metadata, and any other file as it is. Throws PictureUnreadable or
- * VideoUnreadable for a format whose metadata it cannot remove, such as HEIC or AVI, and for a damaged file.
+ * Returns a JPEG, PNG, GIF, WebP or video without its metadata, also in Node. A JPEG keeps its orientation and color
+ * profile. Throws PictureUnreadable or VideoUnreadable for a damaged file, or another format such as HEIC or AVI. It
+ * returns any other file as it is.
  */
 export async function removeMetadata(file: Blob): Promise<Blob> {
   const kind = await mediaKindOf(file)

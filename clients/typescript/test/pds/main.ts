@@ -1,4 +1,4 @@
-// make pds: runs the network with three accounts and the chat app, until Ctrl-C.
+// make pds: runs the network with a few accounts and the chat app, until Ctrl-C.
 import { writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { serveApp } from './app.js'
