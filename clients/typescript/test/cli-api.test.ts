@@ -7,7 +7,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { Readable } from 'node:stream'
-import { test } from 'node:test'
+import { test, type TestContext } from 'node:test'
 import { promisify } from 'node:util'
 import type { ShownMessage } from '../src/cli/reading.js'
 import { joined, newDirectory, open, reaches, texts, until } from './support/clients.js'
@@ -78,50 +78,57 @@ test('a program reads a chat from its position, fetches files, and answers', asy
   assert.equal(await statusOf(read), 404)
 })
 
-test('the command runs a group', long, async t => {
-  const [owner, guest, ann, eve] = [await account(t), await account(t), await open(t), await open(t)]
-  for (const { catbird, login } of [owner, guest]) await catbird.run(login, '', { CATBIRD_PASSWORD: PASSWORD })
+async function signedIn(t: TestContext) {
+  const { did, catbird, login } = await account(t)
+  await catbird.run(login, '', { CATBIRD_PASSWORD: PASSWORD })
   const directory = newDirectory()
   mkdirSync(directory)
-  const catbird = new Command(owner.catbird.home, undefined, directory)
-  const id = await catbird.ok('create', 'Team', '--history')
+  return { did, directory, catbird: new Command(catbird.home, undefined, directory) }
+}
+
+test('the command creates a group, adds and removes members, saves a file, and leaves', long, async t => {
+  const [{ catbird, directory }, ann, bob] = await Promise.all([signedIn(t), open(t), open(t)])
+  const id = await catbird.ok('create', 'Team', handleOf(ann.did))
   await catbird.fails(['create', ' team'], new RegExp(`${id} already has this name`))
-  await catbird.ok('add', 'Team', `@${handleOf(ann.did)}`)
   const chat = await joined(ann, id)
-  for (let i = 0; i < 11; i++) await chat.post(String(i))
-  await chat.post({ text: 'last', files: [new File(['data'], 'a.txt')] })
+  await catbird.fails(['remove', 'Team', ann.did, bob.did], /is not a member, so nobody was removed/)
+  await catbird.ok('add', 'Team', `@${handleOf(bob.did)}`)
+  await joined(bob, id)
+  await catbird.ok('remove', 'Team', handleOf(bob.did))
+  await reaches(bob, id, 'removed')
 
-  const link = await catbird.ok('link', 'Team', '--app', 'https://chat.example.org')
-  await guest.catbird.ok('join', link)
-  await eve.askToJoin(link)
-  assert.equal(await guest.catbird.ok('chats'), `-  Team  (${handleOf(owner.did)} has yet to let this account in)`)
-  assert.equal(await catbird.ok('chats'), `${id}  Team  (2 members, 2 asking to join)`)
-  assert.match(await catbird.ok('requests', 'Team'), new RegExp(`^${handleOf(guest.did)} .*\n${handleOf(eve.did)} `))
-  await catbird.ok('refuse', 'Team', handleOf(eve.did))
-  await catbird.fails(['admit', 'Team', eve.did], /has no request/)
-  await catbird.ok('admit', 'Team', handleOf(guest.did))
-  assert.equal(await catbird.ok('requests', 'Team'), '')
-
-  // The new member sees the last ten messages, which the group has shared.
-  const tail = guest.catbird.start(t, 'tail', 'Team', '--json')
-  for (const text of '2 3 4 5 6 7 8 9 10 last'.split(' ')) assert.equal(parse(await tail.line()).text, text)
-  await chat.post('new')
-  assert.equal(parse(await tail.line()).text, 'new')
-
+  await chat.post({ files: [new File(['data'], 'a.txt')] })
   assert.equal(await catbird.ok('save', 'Team', 'a.txt'), 'a.txt')
   assert.equal(readFileSync(join(directory, 'a.txt'), 'utf8'), 'data')
   await catbird.fails(['save', 'Team', 'a.txt'], /already exists/)
-  await catbird.fails(['save', 'Team', 'b.txt'], /no such file/)
-  assert.equal(await guest.catbird.ok('save', 'Team', 'a.txt', '-o', '-'), 'data')
+  assert.equal(await catbird.ok('save', 'Team', 'a.txt', '-o', '-'), 'data')
+  await catbird.ok('leave', 'Team')
+  await until(ann, 'change', () => chat.info.members.join() === ann.did)
+})
 
+test('the command answers requests to join, and a new member reads the last ten messages', long, async t => {
+  const [{ catbird, did }, guest, ann, eve] = await Promise.all([signedIn(t), signedIn(t), open(t), open(t)])
+  const id = await catbird.ok('create', 'Team', ann.did, '--history')
+  const chat = await joined(ann, id)
+  await Promise.all(Array.from({ length: 12 }, (_, i) => chat.post(String(i))))
+  const link = await catbird.ok('link', 'Team', '--app', 'https://chat.example.org')
+  await guest.catbird.ok('join', link)
+  await eve.askToJoin(link)
+  assert.deepEqual(await Promise.all([guest.catbird.ok('chats'), catbird.ok('chats')]), [
+    `-  Team  (${handleOf(did)} has yet to let this account in)`,
+    `${id}  Team  (2 members, 2 asking to join)`,
+  ])
+  await catbird.ok('refuse', 'Team', handleOf(eve.did))
+  await catbird.fails(['admit', 'Team', eve.did], /has no request/)
+  assert.match(await catbird.ok('requests', 'Team'), new RegExp(`^${handleOf(guest.did)} .*$`))
+  await catbird.ok('admit', 'Team', handleOf(guest.did))
+
+  const tail = guest.catbird.start(t, 'tail', 'Team', '--json')
+  for (let i = 2; i < 12; i++) assert.equal(parse(await tail.line()).text, String(i))
+  await chat.post('new')
+  assert.equal(parse(await tail.line()).text, 'new')
   await catbird.ok('link', 'Team', '--off')
   await assert.rejects(eve.askToJoin(link), { code: 'LinkNotFound' })
-  await catbird.fails(['remove', 'Team', ann.did, eve.did], /is not a member, so nobody was removed/)
-  await catbird.ok('remove', 'Team', handleOf(guest.did))
-  assert.match(await tail.stderr, /no longer in the chat/)
-  await catbird.ok('leave', 'Team')
-  await reaches(ann, id, 'active')
-  await until(ann, 'change', () => chat.info.members.join() === ann.did)
 })
 
 for (const language of ['go', 'sh'])

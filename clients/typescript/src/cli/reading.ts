@@ -8,8 +8,9 @@ import type { Context } from './operations.js'
 
 /** How many entries are searched for the last messages, or for a file. Edits and reactions count too. */
 const MAX_LOOKBACK = 2000
-/** How long `tail` waits for shared history that is on its way. */
+/** How long `tail` waits for shared history, and for its download to start if there are other messages to show. */
 const LOADING_MS = 10_000
+const STARTING_MS = 1000
 
 export interface TailStart {
   /** Continues after a position that was reported earlier. */
@@ -82,7 +83,10 @@ async function begin(context: Context, typed: string, start: TailStart): Promise
   if (last === undefined) return [me.conversation(typed), 0]
   const chat = await findChat(context, typed)
   checkMember(chat)
-  for (let ms = 0; last > 0 && chat.info.loading && ms < LOADING_MS; ms += 50) await sleep(50, undefined, { signal })
+  const mayGetMore = ({ loading, history, messageCount, lastMessage }: Conversation['info'], ms: number) =>
+    loading ?? (history && messageCount <= last && (!lastMessage || ms < STARTING_MS))
+  for (let ms = 0; last > 0 && ms < LOADING_MS && mayGetMore(chat.info, ms); ms += 50)
+    await sleep(50, undefined, { signal })
   const end = chat.info.messageCount
   const indexes: number[] = []
   for await (const message of last > 0 && end > 0 ? chat.messages({ from: Math.max(0, end - MAX_LOOKBACK) }) : []) {
