@@ -27,7 +27,7 @@ test("make pds prints code that opens Alice's device, commands that write to her
   const { AtpAgent } = load<{ AtpAgent: unknown }>('@atproto/api')
   const alice: Catbird = await run(AtpAgent, openWithAgent, memoryStore)
   t.after(() => alice.close())
-  await promisify(execFile)('sh', ['-ec', printed(/In another shell:([^]*)In your own app/)], { cwd: '/' })
+  await promisify(execFile)('sh', ['-ec', printed(/can write to her:([^]*)In your own app/)], { cwd: '/' })
   assert.equal((await alice.loadInbox())[0]?.info.directWith, await alice.resolve('builds.test'))
 
   const browser = await launch([LOOPBACK_ONLY])

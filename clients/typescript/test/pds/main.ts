@@ -1,5 +1,5 @@
 // make pds: runs the network with a few accounts and the chat app, until Ctrl-C.
-import { writeFileSync } from 'node:fs'
+import { mkdtempSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { serveApp } from './app.js'
 import { botSettings } from './bot.js'
@@ -14,7 +14,7 @@ const [alice, bob] = await Promise.all([network.createAccount('alice', 0), netwo
 const ci = await network.createAccount('builds', 1)
 
 // This script runs the command with a device of its own, so that the user's real device stays untouched.
-const command = join(network.directory, 'catbird')
+const command = join(mkdtempSync(join(network.directory, 'command-')), 'catbird')
 const words = [process.execPath, resolve('dist/cli.js'), `--home=${command}-home`]
 const quoted = words.map(word => `'${word.replaceAll("'", "'\\''")}'`).join(' ')
 writeFileSync(command, `#!/bin/sh\nexec ${quoted} "$@"\n`, { mode: 0o700 })
@@ -33,7 +33,7 @@ For the bot of the quickstart, save this as bot.json:
 
 Sign in as Alice, and in a private window as Bob. Then start a chat with ${bob.handle}.
 
-In another shell:
+Once Alice has signed in, the command can write to her:
 
   CATBIRD_PASSWORD=${ci.password} ${command} login ${ci.handle} ${service} ${lookups}
   ${command} send @${alice.handle} 'Hello from a shell.'
