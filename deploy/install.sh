@@ -85,7 +85,7 @@ choose_settings() {
 	has SERVICE_DOMAIN || has SERVICE_DID || has DEV_TOKENS || fail "name your domain: $command SERVICE_DOMAIN=chat.example.org"
 	domain=$(domain_in "$previous")
 	if [ -n "$domain" ] && [ "$domain" != "$(domain_in "$text")" ]; then
-		confirm "Browsers keep their messages and keys only for $domain. Change the domain?" "see docs/host.md"
+		confirm "Browsers keep their messages and keys only for $domain. Change the domain?" "see docs/troubleshooting.md"
 	fi
 	if needs_certificate && ! has ACME_CA; then
 		confirm "The certificate comes from Let's Encrypt. Do you accept its terms, https://letsencrypt.org/repository/ ?" \

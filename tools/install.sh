@@ -19,7 +19,7 @@ sudo=
 
 # The build takes minutes, so these mistakes are reported first.
 [ $# -gt 0 ] || [ -e "${DESTDIR-}/etc/catbird" ] || fail "name your domain: make install SERVICE_DOMAIN=chat.example.org"
-[ -n "${DESTDIR-}" ] || [ -d /run/systemd/system ] || fail "this machine does not run systemd: see \"With Docker\" in docs/host.md"
+[ -n "${DESTDIR-}" ] || [ -d /run/systemd/system ] || fail "this machine does not run systemd: see \"With Docker\" in docs/proxy.md"
 go list -m >/dev/null || fail "this needs Go $(sed -n 's/^go //p' go.mod) or later: https://go.dev/doc/install"
 
 echo "Building Catbird. The first time, this takes several minutes."

@@ -68,7 +68,7 @@ func awaitBackup(t *testing.T, dir string) string {
 
 func restoreAsInTheManual(t *testing.T, dataDir, backup string) {
 	t.Helper()
-	script := regexp.MustCompile(`(?m)^    mkdir /data/.*\n.*`).FindString(readFile(t, repository+"/docs/install.md"))
+	script := regexp.MustCompile(`(?m)^    mkdir /data/.*\n.*`).FindString(readFile(t, repository+"/docs/kubernetes.md"))
 	script = strings.NewReplacer("/data", dataDir, "/tmp/catbird-server", serverBinary(t), "/backups/nightly-20270101-020000.db", backup).Replace(script)
 	cmd := exec.CommandContext(t.Context(), "sh", "-ec", script)
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH")}

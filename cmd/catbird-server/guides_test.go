@@ -26,7 +26,7 @@ func TestBackupGuideHasNoOtherCommands(t *testing.T) {
 		{"attachments.md", "After a restore"},
 		{"postgresql.md", "Back up PostgreSQL"},
 		{"postgresql.md", "Restore PostgreSQL"},
-		{"operations.md", "From one node to a cluster"},
+		{"transfer.md", "From one node to a cluster"},
 	} {
 		if len(guide(t, s[0])[s[1]]) == 0 {
 			t.Errorf("%s has no commands under %q", s[0], s[1])
@@ -176,7 +176,7 @@ func newMove(t *testing.T) (*machine, *chat, []string) {
 		"--keys FILE --audience DID", "--jwt-secret '"+harness.Secret+"'")
 	c := m.startChat()
 	c.moderate()
-	return m, c, guide(t, "operations.md")["From one node to a cluster"]
+	return m, c, guide(t, "transfer.md")["From one node to a cluster"]
 }
 
 func TestGuideFromOneNodeToACluster(t *testing.T) {

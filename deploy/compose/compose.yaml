@@ -1,4 +1,4 @@
-# One node with the chat app, HTTPS, nightly backups and alerts. See docs/host.md.
+# One node with the chat app, HTTPS, nightly backups and alerts. See docs/proxy.md.
 #
 # Write your settings into .env in this directory, and run `docker compose up --detach --build`:
 #

@@ -77,7 +77,7 @@ type Cluster struct {
 // Policy contains the limits and rules for conversations.
 type Policy struct {
 	MaxMembers       int            `name:"max-members" env:"MAX_MEMBERS" default:"1000" help:"Maximum number of active members of a conversation."`
-	RemovePolicy     string         `name:"remove-policy" env:"REMOVE_POLICY" default:"creator" help:"Who can remove other members: creator, or member for every member."`
+	RemovePolicy     string         `name:"remove-policy" env:"REMOVE_POLICY" default:"creator" help:"Who can remove other members: creator, or member for every member. In a protected group, it only sets the initial policy."`
 	MessageRetention *time.Duration `name:"message-retention" env:"MESSAGE_RETENTION" help:"How long application messages and their files are kept. 0 keeps them forever. A change affects only new messages. If empty, a year, but the embedded database deletes those over 30 days old early if space runs out."`
 	CommitRetention  time.Duration  `name:"commit-retention" env:"COMMIT_RETENTION" default:"0s" help:"How long commits are kept. 0 keeps them forever."`
 }

@@ -31,7 +31,7 @@ type port struct {
 func portsOf(c *config.Config) []port {
 	const (
 		move  = "set another port"
-		proxy = "to keep that program, make it Catbird's proxy with BEHIND_PROXY_PORT: see docs/host.md"
+		proxy = "to keep that program, make it Catbird's proxy with BEHIND_PROXY_PORT: see docs/proxy.md"
 	)
 	ports := []port{{"SERVER_PORT", c.Server.Host, c.Server.Port, move}, {"INTERNAL_PORT", c.Server.InternalHost, c.Server.InternalPort, move}}
 	if c.Site.Directory() != "" {

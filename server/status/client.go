@@ -94,7 +94,7 @@ func (c client) checkAPI(ctx context.Context, did string) Finding {
 		return problem("API", "%s leads to another service, %.100s.", c.origin, answer.DID).advise("Correct the DNS record, or the target of your proxy.")
 	default:
 		return problem("API", "%s does not lead to Catbird (%s).", c.origin, describe(r, err)).
-			advise("Check that the DNS record leads to this machine, and that your proxy forwards the whole domain to Catbird. See docs/host.md.")
+			advise("Check that the DNS record leads to this machine, and that your proxy forwards the whole domain to Catbird. See docs/proxy.md.")
 	}
 }
 
@@ -111,7 +111,7 @@ func (c client) checkApp(ctx context.Context) Finding {
 		}
 	}
 	return problem("app", "%s does not serve the chat app (%s).", c.origin, describe(page, err)).
-		advise("Make your proxy forward the whole domain to BEHIND_PROXY_PORT. See docs/host.md.")
+		advise("Make your proxy forward the whole domain to BEHIND_PROXY_PORT. See docs/proxy.md.")
 }
 
 func (c client) checkWebSocket(ctx context.Context) Finding {
@@ -124,7 +124,7 @@ func (c client) checkWebSocket(ctx context.Context) Finding {
 		return ok("WebSocket", "Apps can come online.")
 	}
 	return problem("WebSocket", "A WebSocket cannot be opened (%s), so all apps stay offline.", describe(r, err)).
-		advise("Make your proxy pass the headers Upgrade and Connection on. See docs/host.md.")
+		advise("Make your proxy pass the headers Upgrade and Connection on. See docs/proxy.md.")
 }
 
 func (c client) checkUpload(ctx context.Context, u admin.Upload) Finding {

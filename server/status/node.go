@@ -51,7 +51,7 @@ func checkDisk(d *admin.Disk) []Finding {
 	free, size := backups.FormatSize(d.Free), backups.FormatSize(d.Size)
 	if d.Free < backups.LowSpace(d.Size) {
 		return []Finding{problem("disk", "Only %s of %s are free. When the disk fills, uploads fail, and then messages.", free, size).
-			advise("Delete what you do not need, or enlarge the disk. See docs/host.md.")}
+			advise("Delete what you do not need, or enlarge the disk. See docs/troubleshooting.md.")}
 	}
 	return []Finding{ok("disk", "%s of %s are free.", free, size)}
 }
@@ -64,7 +64,7 @@ func checkEvictions(last time.Time) []Finding {
 	if time.Since(last) < recentEviction {
 		f.State, f.routine = Problem, true
 	}
-	return []Finding{f.advise("Enlarge the disk, raise UPLOAD_TOTAL_BYTES if it is set, or set a MESSAGE_RETENTION that fits. See docs/host.md.")}
+	return []Finding{f.advise("Enlarge the disk, raise UPLOAD_TOTAL_BYTES if it is set, or set a MESSAGE_RETENTION that fits. See docs/troubleshooting.md.")}
 }
 
 // checkPush reports push services at which notifications keep failing. If only one account's notifications fail while

@@ -59,7 +59,8 @@ func checkLinks(t *testing.T, all map[string]string) {
 
 var (
 	operatorPages = []string{
-		"docs/install.md", "docs/operations.md", "docs/monitoring.md", "docs/migration.md", "docs/runbooks.md",
+		"docs/install.md", "docs/kubernetes.md", "docs/systemd.md", "docs/transfer.md", "docs/proxy.md", "docs/troubleshooting.md",
+		"docs/operations.md", "docs/monitoring.md", "docs/migration.md", "docs/runbooks.md",
 		"docs/host.md", "docs/backup.md", "docs/upgrade.md", "k8s/README.md", "charts/catbird/README.md",
 	}
 	fileMention = regexp.MustCompile("(?m)(?:^|[ `=])((?:deploy|charts|k8s|docs)/[a-z0-9/_.-]*[a-z])")

@@ -84,7 +84,7 @@ func (c *cluster) newNamespace(t *testing.T, name string) *namespace {
 	n := &namespace{c, t, name}
 	n.run("kubectl", "create", "namespace", name)
 	n.run("kubectl", "label", "namespace", name, "pod-security.kubernetes.io/enforce=restricted")
-	guide, err := os.ReadFile(repository + "/docs/install.md")
+	guide, err := os.ReadFile(repository + "/docs/kubernetes.md")
 	check(t, err)
 	for _, command := range secretCommand.FindAllString(string(guide), -1) {
 		cmd := exec.CommandContext(t.Context(), "sh", "-ec", command+" --namespace="+name)
