@@ -2,7 +2,14 @@
 // A migration that is killed at any write. Other tests check what the recordings show after a whole one.
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import type { OpenStore, Options } from '@catbird/client'
+import { memoryStore, type OpenStore, type Options } from '@catbird/client'
+import { Lifetime } from '../src/base/async.js'
+import { coverageOf } from '../src/messages/coverage.js'
+import { toVersion7 } from '../src/migrations/version7.js'
+import { fromParts, toParts } from '../src/state/layout.js'
+import { emptySnapshot } from '../src/state/snapshot.js'
+import { Parts } from '../src/store/parts.js'
+import { Records } from '../src/store/store.js'
 import { readScene } from './stores/scenefile.js'
 import { copyableStore, open } from './support/clients.js'
 import { recorded, RECORDINGS } from './support/recording.js'
@@ -75,3 +82,18 @@ for (const [scene, name] of [
     const { did, deviceId, values } = (readScene(scene) as Scene<unknown>).devices[name] ?? assert.fail()
     await assertResumes(t, { did, deviceId, store: copyableStore(new Map(values)), protection: 'preferred' })
   })
+
+test('a store whose list of gaps was full in release 0.4 claims nothing before the first one', async () => {
+  async function firstCovered(count: number) {
+    const records = new Records(await memoryStore().open(), new Lifetime())
+    const missing = Array.from({ length: count }, (_, i) => {
+      return { reason: 'expired' as const, fromSeq: 50 + 2 * i, toSeq: 50 + 2 * i, position: i, at: 0 }
+    })
+    await records.set('conversations', ['id'])
+    await new Parts(records, 'conversation/id').save(toParts({ ...emptySnapshot('id'), seq: 300, missing }))
+    await toVersion7(records)
+    const { snapshot } = fromParts('id', (await new Parts(records, 'conversation/id').load()) ?? assert.fail())
+    return coverageOf(snapshot)[0]?.toSeq
+  }
+  assert.deepEqual([await firstCovered(99), await firstCovered(100)], [49, 1])
+})

@@ -7,7 +7,10 @@ import { memoryStore, readPoll, type Conversation } from '@catbird/client'
 import { importHistory } from '@catbird/client/archive'
 import { backUp, listBackups, restoreBackups } from '@catbird/client/backup'
 import { readNotification } from '@catbird/client/push'
-import { cluster, joined, methodOf, open, shiftClock, until } from './support/clients.js'
+import { authorMark } from '../src/content/mimi.js'
+import { pinAuthors } from '../src/protection/extras.js'
+import { extrasOf, withHash } from '../src/protection/profile.js'
+import { cluster, joined, methodOf, next, open, shiftClock, until } from './support/clients.js'
 import { recorded, RECORDINGS, replay, type Recording } from './support/recording.js'
 import { describeEntry, messagesIn, showsMessages, when } from './support/timeline.js'
 
@@ -280,5 +283,16 @@ describe('the shares and votes of release 0.7', () => {
     assert.equal(await (await chat.download(files[0]!)).text(), 'the way')
     await open(t, { ...(await recorded(t, recording, 'ivy')), fetch })
     await assertHike(chat, [BOB, IVY])
+  })
+
+  test("have a pin to which an admin's device adds the author", async t => {
+    const alice = await open(t, { ...(await recorded(t, recording, 'alice')), fetch: await replay(recording) })
+    const authors = async () => {
+      const { profile: bytes = assert.fail() } = (await alice.gateway.call('outline', { convoId: convos.hike })).closing
+      return [...pinAuthors(extrasOf(withHash(bytes)))]
+    }
+    for (let changed = next(alice, 'change'); (await authors()).length === 0; changed = next(alice, 'change'))
+      await changed
+    assert.deepEqual(await authors(), [[hike.meeting, authorMark(BOB)]])
   })
 })
