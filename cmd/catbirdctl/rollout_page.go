@@ -32,7 +32,7 @@ func rolloutHeadline(r admin.Rollout) span {
 	case admin.RolloutRolledBack:
 		return red(fmt.Sprintf("The rollout has turned actors off in %s. %s", step, share))
 	default:
-		return bold(fmt.Sprintf("The rollout is %s in %s, with %s left. %s", r.State, step, seconds(r.SecondsLeft), share))
+		return bold(fmt.Sprintf("The rollout is %s at %d%%, in %s, with %s left.", r.State, r.Steps[r.Step-1].Percent, step, seconds(r.SecondsLeft)))
 	}
 }
 

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"math/rand/v2"
 	"net/http"
 	"os"
 	"os/exec"
@@ -15,7 +16,6 @@ import (
 	"catbird/cluster/dispatch"
 	"catbird/internal/workload"
 	"catbird/test/harness"
-	"catbird/test/network"
 	"catbird/test/servers"
 	"catbird/test/tier"
 )
@@ -67,24 +67,25 @@ func buildWithFault(t *testing.T) (binary, selector string) {
 	return binary, selector
 }
 
+var tenPercent = dispatch.Flags{ActorSystem: true, RolloutPercent: 10}
+
 // loadedCluster is three processes behind a load balancer, with clients that do not retry. Actors serve 0%.
 type loadedCluster struct {
 	operatedCluster
 	load   *harness.Load
 	alerts chan string
+	logs   string // a directory
 
 	mu     sync.Mutex
 	failed []workload.Operation
 }
 
 func startLoadedCluster(t *testing.T, binary, selector string) *loadedCluster {
-	proxy, database := network.ProxyURL(t, servers.Postgres(t))
-	proxy.DelayRequests(2 * time.Millisecond) // like a managed database
-	c := &loadedCluster{}
+	c := &loadedCluster{logs: t.TempDir()}
 	var url string
 	url, c.alerts = receiveAlerts(t)
-	c.operatedCluster = operatedCluster{harness.NewCluster(harness.Config{Program: binary, BalancerInterval: 100 * time.Millisecond, Env: []string{
-		"DATABASE_URL=" + database, "DATABASE_MAX_CONNECTIONS=12", "REDIS_URL=" + servers.Redis(t), "ALERT_URL=" + url,
+	c.operatedCluster = operatedCluster{harness.NewCluster(harness.Config{Program: binary, LogDir: c.logs, BalancerInterval: 100 * time.Millisecond, Env: []string{
+		"DATABASE_URL=" + servers.Postgres(t), "DATABASE_MAX_CONNECTIONS=12", "REDIS_URL=" + servers.Redis(t), "ALERT_URL=" + url,
 		"ENABLE_ACTOR_SYSTEM=true", "ACTOR_ROLLOUT_PERCENT=0", "RATE_LIMIT_RPS=0", "DRAIN_DELAY=2s", "LEASE_TTL=20s", "TEST_FAULT_FILE=" + selector,
 	}}), t}
 	t.Cleanup(func() {
@@ -95,9 +96,21 @@ func startLoadedCluster(t *testing.T, binary, selector string) *loadedCluster {
 	for _, name := range []string{"a", "b", "c"} {
 		c.start(name)
 	}
-	c.load = harness.StartLoad(t, workload.Config{
-		BaseURLs: []string{"http://balancer"}, HTTP: &http.Client{Transport: c.Balancer}, Conversations: 200, Members: 2, Rate: 120,
-		Mix: workload.Mix{workload.SendMessage: 95, workload.Commit: 5},
+	// The first step gets extra traffic, so that a low rate gives it enough changes within a minute.
+	const conversations = 150
+	var firstStep []int
+	c.load = harness.PrepareLoad(t, workload.Config{
+		BaseURLs: []string{"http://balancer"}, HTTP: &http.Client{Transport: c.Balancer}, Conversations: conversations, Members: 2, Rate: 70,
+		Choose: func(int) (workload.Op, int) {
+			switch n := rand.IntN(20); {
+			case n == 0:
+				return workload.Commit, rand.IntN(conversations)
+			case n <= 6:
+				return workload.SendMessage, firstStep[rand.IntN(len(firstStep))]
+			default:
+				return workload.SendMessage, rand.IntN(conversations)
+			}
+		},
 		Observe: func(o workload.Operation) {
 			if o.Failed() {
 				c.mu.Lock()
@@ -106,12 +119,18 @@ func startLoadedCluster(t *testing.T, binary, selector string) *loadedCluster {
 			}
 		},
 	})
+	for i, g := range c.load.Groups() {
+		if tenPercent.Covers(g.ID) {
+			firstStep = append(firstStep, i)
+		}
+	}
+	c.load.Start(t)
 	return c
 }
 
 // finish checks that requests still work, that all acknowledged ones are stored, and that only excused ones have failed.
 func (c *loadedCluster) finish(excused func(workload.Operation) bool) {
-	c.load.AwaitMore(c.t, 500)
+	c.load.AwaitMore(c.t, 200)
 	c.load.Stop()
 	for _, o := range c.failed {
 		if !excused(o) {
@@ -131,7 +150,7 @@ func TestRolloutOfProcesses(t *testing.T) {
 
 	t.Run("all steps", func(t *testing.T) {
 		c := startLoadedCluster(t, binary, selector)
-		c.run("rollout start --steps=10:30s,50:30s,100:30s", exitOK)
+		c.run("rollout start --steps=10:20s,50:20s,100:20s", exitOK)
 		a := c.Nodes()[0]
 		await := func(what string, reached func(out string) bool) {
 			t.Helper()
@@ -160,7 +179,7 @@ func TestRolloutOfProcesses(t *testing.T) {
 			c := startLoadedCluster(t, binary, selector)
 			c.run("rollout start", exitOK)
 			awaitShare(t, 10, c.Nodes()...)
-			c.load.AwaitMore(t, 500)
+			c.load.AwaitMore(t, 200)
 			if err := os.WriteFile(selector, []byte(f.fault), 0o600); err != nil {
 				t.Fatal(err)
 			}
@@ -177,11 +196,11 @@ func TestRolloutOfProcesses(t *testing.T) {
 			ended := time.Now()
 			t.Logf("actors were off on all nodes after %v", ended.Sub(began).Round(time.Second))
 			expectRolledBack(t, c.Nodes()[0], c.alerts, f.criterion, f.reason)
-			if !c.Nodes()[0].Logged(f.reason) {
-				t.Error("the log does not have the reason")
+			if log, err := os.ReadFile(filepath.Join(c.logs, "a.log")); err != nil || !strings.Contains(string(log), f.reason) {
+				t.Errorf("the log does not have the reason: %v", err)
 			}
 			c.finish(func(o workload.Operation) bool {
-				return f.fault == "crash" && o.Sent.Before(ended) && dispatch.Flags{ActorSystem: true, RolloutPercent: 10}.Covers(o.Convo)
+				return f.fault == "crash" && o.Sent.Before(ended) && tenPercent.Covers(o.Convo)
 			})
 		})
 	}

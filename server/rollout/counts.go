@@ -31,16 +31,22 @@ func (c *counts) observe(took time.Duration, failed bool) {
 }
 
 func (c *counts) grow(size int) {
-	c.Buckets = append(c.Buckets, make([]float64, max(0, size-len(c.Buckets)))...)
+	if size > len(c.Buckets) {
+		c.Buckets = append(c.Buckets, make([]float64, size-len(c.Buckets))...)
+	}
+}
+
+func (c *counts) add(other counts) {
+	c.Errors += other.Errors
+	c.grow(len(other.Buckets))
+	for i, n := range other.Buckets {
+		c.Buckets[i] += n
+	}
 }
 
 func sum(all ...counts) (total counts) {
 	for _, c := range all {
-		total.Errors += c.Errors
-		total.grow(len(c.Buckets))
-		for i, n := range c.Buckets {
-			total.Buckets[i] += n
-		}
+		total.add(c)
 	}
 	return total
 }
@@ -85,7 +91,7 @@ func (p *paths) actors() counts { return sum(p.Groups[:]...) }
 
 func (p *paths) add(other paths) {
 	for i := range p.Groups {
-		p.Groups[i] = sum(p.Groups[i], other.Groups[i])
+		p.Groups[i].add(other.Groups[i])
 	}
-	p.Direct = sum(p.Direct, other.Direct)
+	p.Direct.add(other.Direct)
 }

@@ -67,13 +67,16 @@ func divergence(share, expected float64) float64 {
 
 // symptom is a way for a change to go wrong.
 type symptom struct {
-	count   func(counts) float64
-	allowed float64 // the share of changes that may have it in any case
+	criterion string
+	count     func(counts) float64
+	allowed   float64 // the share of changes that may have it in any case
 }
+
+func (s symptom) share(c counts) float64 { return c.share(s.count(c)) }
 
 // isWorse compares the shares as they were measured.
 func (s symptom) isWorse(actors, direct counts) bool {
-	return actors.share(s.count(actors)) > max(s.allowed, clearFactor*direct.share(s.count(direct)))
+	return s.share(actors) > max(s.allowed, clearFactor*s.share(direct))
 }
 
 // isSignificant reports whether chance explains neither the excess over the allowed share, nor that so many of the
@@ -90,46 +93,48 @@ func (s symptom) isSignificant(actors, direct counts) bool {
 // At 100%, actors are compared with the direct path of the step before. The direct path of a round then consists of test
 // writes, which are few, and only show whether the database is to blame.
 func (p *plan) compareRecent() (failed, reason string, suspect bool) {
-	var recent paths
+	if len(p.Recent) == 0 {
+		return "", "", false
+	}
+	var direct counts
 	for _, r := range p.Recent {
-		recent.add(r)
+		direct.add(r.Direct)
 	}
-	control := func(r paths) counts {
-		if p.percent() == 100 {
-			return p.Total.Direct
-		}
-		return r.Direct
-	}
-	actors, direct := recent.actors(), control(recent)
-	usual := direct.p95()
-	slow := symptom{func(c counts) float64 { return c.slowerThan(max(clearFactor*usual, usual+clearSlack)) }, .05}
+	var probes counts
+	slowShare, control := .05, func(r paths) counts { return r.Direct }
 	if p.percent() == 100 {
-		slow.allowed *= 2 // test writes could miss a smaller share of slow writes
+		probes, direct = direct, sum(direct, p.Total.Direct)
+		slowShare, control = .1, func(paths) counts { return direct } // test writes could miss a smaller share
 	}
-	for _, c := range []struct {
-		symptom
-		name, reason string
-	}{
-		{symptom{counts.failed, maxErrorShare}, errorRate, fmt.Sprintf("Actors failed more often: %s of the changes, against %s on the direct path.", errorText(actors), errorText(direct))},
-		{slow, latency, fmt.Sprintf("Actors were slower: a P95 of %s, against %s on the direct path.", p95Text(actors), p95Text(direct))},
+	usual := direct.p95()
+	for _, s := range []symptom{
+		{errorRate, counts.failed, maxErrorShare},
+		{latency, func(c counts) float64 { return c.slowerThan(max(clearFactor*usual, usual+clearSlack)) }, slowShare},
 	} {
+		if latest := p.Recent[len(p.Recent)-1]; !s.isWorse(latest.actors(), control(latest)) {
+			continue
+		}
+		suspect = true
+		var recent paths
 		rounds, groups := 0, 0
-		for i, r := range p.Recent {
-			if c.isWorse(r.actors(), control(r)) {
+		for _, r := range p.Recent {
+			if recent.add(r); s.isWorse(r.actors(), control(r)) {
 				rounds++
-				suspect = suspect || i == len(p.Recent)-1
 			}
 		}
 		for _, g := range recent.Groups { // most of those with changes must be worse
-			if c.isWorse(g, direct) {
+			if s.isWorse(g, direct) {
 				groups++
 			} else if g.total() > 0 {
 				groups--
 			}
 		}
-		excused := p.percent() == 100 && probeFactor*recent.Direct.share(c.count(recent.Direct)) > actors.share(c.count(actors))
-		if rounds >= worseRounds && groups > 0 && !excused && c.isSignificant(actors, direct) {
-			return c.name, c.reason, true
+		switch actors := recent.actors(); {
+		case rounds < worseRounds, groups <= 0, !s.isSignificant(actors, direct), s.share(actors) < probeFactor*s.share(probes):
+		case s.criterion == errorRate:
+			return errorRate, fmt.Sprintf("Actors failed more often: %s of the changes, against %s on the direct path.", errorText(actors), errorText(direct)), true
+		default:
+			return latency, fmt.Sprintf("Actors were slower: a P95 of %s, against %s on the direct path.", p95Text(actors), p95Text(direct)), true
 		}
 	}
 	return "", "", suspect
@@ -137,7 +142,7 @@ func (p *plan) compareRecent() (failed, reason string, suspect bool) {
 
 // isSlowOutage reports whether both paths are slow in a round, and the direct path is not always so.
 func (p *plan) isSlowOutage(r paths) bool {
-	slow := symptom{func(c counts) float64 { return c.slowerThan(maxP95) }, .05}
+	slow := symptom{latency, func(c counts) float64 { return c.slowerThan(maxP95) }, .05}
 	return r.actors().p95() > maxP95 && slow.count(r.Direct) >= outageSlow && slow.isWorse(r.Direct, p.Total.Direct)
 }
 

@@ -73,6 +73,14 @@ func TestClearFaultsRollBackWithinTwoMinutes(t *testing.T) {
 	}
 }
 
+func TestFaultRollsBackAfterASkippedStep(t *testing.T) {
+	s := simulate(t, 1, "10:1h,100:1h", 30)
+	s.advance()
+	s.sometimes(1, true, fail)
+	s.run(100 * time.Second)
+	s.expect(admin.RolloutRolledBack, 0, "Actors failed more often")
+}
+
 func TestBriefOrLocalTroubleDoesNotRollBack(t *testing.T) {
 	terrible := func(c *change) { c.ms, c.failed = 6000, true }
 	atEachStep(t, "40 bad seconds", 30, func(s *simulation, percent int) {
