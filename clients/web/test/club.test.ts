@@ -283,32 +283,6 @@ test('what a club does', async t => {
     await bob.waitForFunction(() => document.querySelector('audio')?.ended)
   })
 
-  await step('a voice note plays on while its message is off the screen, until that is deleted', async () => {
-    const copy = await bob.evaluate(async id => {
-      const chat = me.conversation(id)
-      const [file] = (await chat.entry(chat.info.lastMessage!.id))!.files
-      return chat.post({ files: [new File([await chat.download(file!)], 'voice.webm', { type: 'audio/webm' })] })
-    }, id)
-    await becomes(() => log(bob).locator('.message:not(.pending) audio').count(), 4)
-    const audio = await log(bob).locator('audio').last().elementHandle()
-    await audio!.evaluate((audio: HTMLAudioElement) => (audio.loop = true))
-    await button(bob, 'Play').last().press('Enter')
-    const state = () => audio!.evaluate((audio: HTMLAudioElement) => [audio.paused, audio.controls, audio.isConnected])
-    const leave = async () => {
-      await bob.evaluate(() => (location.hash = '#/settings'))
-      await becomes(state, [false, true, true])
-    }
-    await leave()
-    await look(bob, 'voice-floating')
-    await show(bob, id)
-    await button(log(bob), 'Pause').waitFor()
-    assert.deepEqual(await state(), [false, false, true])
-    await leave()
-    await bob.evaluate(({ id, copy }) => me.conversation(id).delete(copy), { id, copy })
-    await becomes(state, [true, false, false])
-    await show(bob, id)
-  })
-
   await step('the details list media, files and links, until they are deleted', async () => {
     const photo = { name: 'peak.png', mimeType: 'image/png', buffer: await drawPicture(alice) }
     await alice
@@ -392,4 +366,33 @@ test('what a club does', async t => {
   })
 
   await t.test('every screen fits a phone with large text', () => assert.deepEqual(overflows, []))
+})
+
+test('a voice note plays on while its message is off the screen, until that is deleted', async t => {
+  const demo = await Demo.start()
+  t.after(() => demo.close())
+  const bob = await demo.open('bob', { size: 'phone' })
+  const id = await createGroup(bob, 'Notes', [])
+  const note = await bob.evaluate(async id => {
+    // Five minutes of silence. A browser recognizes the format by its header.
+    const header = atob('UklGRiSfJABXQVZFZm10IBAAAAABAAEAQB8AAEAfAAABAAgAZGF0YQCfJAA=')
+    const wave = new Uint8Array(44 + 300 * 8000).fill(128)
+    wave.set(Array.from(header, char => char.charCodeAt(0)))
+    return me.conversation(id).post({ files: [new File([wave], 'voice.webm', { type: 'audio/webm' })] })
+  }, id)
+  const audio = await log(bob).locator('.message:not(.pending) audio').elementHandle()
+  await button(log(bob).getByRole('group', { name: 'Voice note' }), 'Play').press('Enter')
+  const state = () => audio!.evaluate((audio: HTMLAudioElement) => [audio.paused, audio.controls, audio.isConnected])
+  const leave = async () => {
+    await bob.evaluate(() => (location.hash = '#/settings'))
+    await becomes(state, [false, true, true])
+  }
+  await leave()
+  await bob.screenshot({ path: 'build/shots/voice-floating.png' })
+  await show(bob, id)
+  await button(log(bob), 'Pause').waitFor()
+  assert.deepEqual(await state(), [false, false, true])
+  await leave()
+  await bob.evaluate(({ id, note }) => me.conversation(id).delete(note), { id, note })
+  await becomes(state, [true, false, false])
 })

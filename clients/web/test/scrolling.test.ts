@@ -17,7 +17,7 @@ function fill(page: Page, id: string, count: number): Promise<string | undefined
   return page.evaluate(
     async ({ id, count }) => {
       let early: string | undefined
-      const { link } = me as unknown as { link: { call(...args: unknown[]): Promise<void> } }
+      const { gateway } = me as unknown as { gateway: { call(...args: unknown[]): Promise<void> } }
       for (let from = 1; from <= count; from += 1000) {
         const numbers = Array.from({ length: 1000 }, (_, i) => from + i)
         const messages = numbers.map(n => ({
@@ -28,7 +28,7 @@ function fill(page: Page, id: string, count: number): Promise<string | undefined
           deviceId: 'old',
           data: new TextEncoder().encode(`Number ${n}.${' More words.'.repeat(n % 13)}`),
         }))
-        await link.call('importMessages', me.conversation(id).info, messages)
+        await gateway.call('importMessages', me.conversation(id).info, messages)
         if (early) continue
         const timeline = await me.conversation(id).timeline({ limit: 1 })
         early = timeline.entries.find(entry => entry.kind === 'message')?.id

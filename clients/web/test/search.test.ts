@@ -15,13 +15,13 @@ test('search', async t => {
   const trip = await createGroup(leader, 'Trip', [])
   const sent = await leader.evaluate(
     async ({ notes, trip }) => {
-      const { link } = me as unknown as { link: { call(...args: unknown[]): Promise<void> } }
+      const { gateway } = me as unknown as { gateway: { call(...args: unknown[]): Promise<void> } }
       const old = Array.from({ length: 400 }, (_, n) => ({
         ...{ id: String(n), seq: n + 1, sender: 'did:example:bob', deviceId: 'old' },
         createdAt: new Date(Date.UTC(2020, 0, 1, 0, n)).toISOString(),
         data: new TextEncoder().encode(n === 70 ? 'Meet at the Café Zürich at six' : `Day ${n} of the walk`),
       }))
-      await link.call('importMessages', me.conversation(trip).info, old)
+      await gateway.call('importMessages', me.conversation(trip).info, old)
       await me.conversation(notes).post(`${'A long list.\n'.repeat(200)}Its last line has a CAFE.`)
       await me.conversation(notes).post({ text: 'The bill', files: [new File(['1'], 'café.pdf')] })
       await me.conversation(trip).post('明日は東京でｶﾞｲﾄﾞと会います')
