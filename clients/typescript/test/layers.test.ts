@@ -80,8 +80,7 @@ test('below the public classes, only state/chain.ts reads the neighbors of a con
 test('at most ten files outside migrations/ name a release', () => {
   const release = /\breleases?\b[^.;]{0,20}\b(0\.\d|[\da-f]{7})|\b(of|in|since|before|up to) 0\.\d\b/i
   const naming = [...sources].filter(
-    ([file, source]) =>
-      !/^migrations\/|\.gen\.ts$/.test(file) && release.test(source.replace(/\s*\n\s*(\*|\/\/)/g, '')),
+    ([file, source]) => !file.startsWith('migrations/') && release.test(source.replace(/\s*\n\s*(\*|\/\/)/g, '')),
   )
   const names = naming.map(([file]) => file)
   assert.ok(names.includes('content/legacy.ts'))
