@@ -8,6 +8,7 @@ import (
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
@@ -99,4 +100,13 @@ func TestGitOpsExample(t *testing.T) {
 		}
 	}
 	checkReferences(t, append(renders[0].Objects, chart.Object{Kind: "Secret", Name: secret, Typed: &corev1.Secret{Data: map[string][]byte{"uri": []byte("postgresql://app@db/app")}}}))
+}
+
+// The guide's values need only the Secrets that it creates.
+func TestValuesOfTheGuide(t *testing.T) {
+	_, example, _ := strings.Cut(readFile(t, repository+"/docs/kubernetes.md"), "```yaml\n")
+	example, _, _ = strings.Cut(example, "```")
+	r := renderWith(t, parseDefaults(t, example), chart.Options{})
+	checkReferences(t, r.Objects)
+	find[networkingv1.Ingress](t, r.Objects, "catbird")
 }
