@@ -154,6 +154,7 @@ var (
 func TestVariablesInManuals(t *testing.T) {
 	known := settingNames()
 	known["AFTER_FIRST_UNLOCK_THIS_DEVICE_ONLY"] = true // a constant of expo-secure-store
+	known["PDS_RATE_LIMITS_ENABLED"] = true             // a setting of the reference PDS
 	for _, name := range manuals(t) {
 		for _, v := range variablePattern.FindAllString(readFile(t, name), -1) {
 			if !known[v] && !inSource(t, v) {
