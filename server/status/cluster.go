@@ -30,7 +30,8 @@ func checkCluster(ctx context.Context, node *admin.Client, entry admin.Status) (
 		}
 	}
 	// A node that has died leaves the gossip some seconds before its session ends and the verdict reports it.
-	vanished := slices.DeleteFunc(slices.Clone(v.Absent), func(m admin.Member) bool { return m.State != "ready" })
+	cutOff := entry.State == "joining" || v.ProblemOf(v.Node) == "isolated" // then the absent nodes are not at fault
+	vanished := slices.DeleteFunc(slices.Clone(v.Absent), func(m admin.Member) bool { return cutOff || m.State != "ready" })
 	for _, m := range (admin.ClusterView{Members: v.Members, Absent: vanished}).Nodes() {
 		reported := m.Name == entry.Name && entry.State == "ready" // checkHealth has already reported this node's problems
 		kind := v.ProblemOf(m.Name)
