@@ -207,8 +207,8 @@ func linkRequestsThatOnlySeemToWait(_ *testing.T, f *fixture) {
 	f.expectWaiting(alice, "")
 
 	undecided := f.did("undecided")
-	f.ask(l, undecided)
 	for _, account := range []string{refused, undecided} {
+		f.ask(l, account)
 		f.ok(f.Store.WithdrawJoinRequest(f.ctx, alice, l.Key, account), "withdraw")
 		f.expectAsked(account, "")
 		f.expectWaiting(alice, "")

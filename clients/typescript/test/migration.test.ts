@@ -6,6 +6,7 @@ import { memoryStore, type OpenStore, type Options } from '@catbird/client'
 import { Lifetime } from '../src/base/async.js'
 import { coverageOf } from '../src/messages/coverage.js'
 import { toVersion7 } from '../src/migrations/version7.js'
+import { tsMls } from '../src/mls/tsmls.js'
 import { fromParts, toParts } from '../src/state/layout.js'
 import { emptySnapshot } from '../src/state/snapshot.js'
 import { Parts } from '../src/store/parts.js'
@@ -91,7 +92,7 @@ test('a store whose list of gaps was full in release 0.4 claims nothing before t
     })
     await records.set('conversations', ['id'])
     await new Parts(records, 'conversation/id').save(toParts({ ...emptySnapshot('id'), seq: 300, missing }))
-    await toVersion7(records)
+    await toVersion7(records, 'did:plc:self', await tsMls())
     const { snapshot } = fromParts('id', (await new Parts(records, 'conversation/id').load()) ?? assert.fail())
     return coverageOf(snapshot)[0]?.toSeq
   }
