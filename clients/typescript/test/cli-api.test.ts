@@ -118,6 +118,9 @@ test('the command answers requests to join, and a new member reads the last ten 
     `-  Team  (${handleOf(did)} has yet to let this account in)`,
     `${id}  Team  (2 members, 2 asking to join)`,
   ])
+  await guest.catbird.ok('leave', 'team')
+  assert.equal(await catbird.ok('chats'), `${id}  Team  (2 members, 1 asking to join)`)
+  await guest.catbird.ok('join', link)
   await catbird.ok('refuse', 'Team', handleOf(eve.did))
   await catbird.fails(['admit', 'Team', eve.did], /has no request/)
   assert.match(await catbird.ok('requests', 'Team'), new RegExp(`^${handleOf(guest.did)} .*$`))

@@ -104,7 +104,7 @@ test('a large outage becomes a shortened message with a file, or a whole one if 
   const body = JSON.stringify({ alerts: names.map(alertname => ({ labels: { alertname }, annotations })) })
   assert.equal(await post(hook, body, JSON_TYPE), '200 ok')
   const { text, contents } = await next()
-  assert.match(text, /^Down0\n[^]{3000,4000}\n…$/)
+  assert.match(text, /^300 alerts\n\nDown0\n[^]{3000,4000}\n…$/)
   assert.deepEqual(String(contents[0]).match(/Down\d+/g), names)
 
   refuse({ createUpload: { error: 'UploadsDisabled', message: 'no files here' } })

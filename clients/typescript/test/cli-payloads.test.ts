@@ -20,6 +20,7 @@ test('the bodies of webhooks become texts', () => {
     ['{"text":"\\u001b[1mx"}', 'text/plain', 'x'],
     ['text=a+%C3%BC', FORM, 'a ü'],
     ['text=Gr%F6%DFe', `${FORM}; charset=ISO-8859-1`, 'Größe'],
+    ['text=build & test failed', FORM, 'build & test failed'],
     ['text=C++ is at 5%&state=failed', FORM, 'C++ is at 5%\nstate: failed'],
     ['see https://example.org/?a=1&text=2', FORM, 'see https://example.org/?a=1&text=2'],
     ['failed\rok', undefined, 'failed\nok'],

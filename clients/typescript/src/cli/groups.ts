@@ -114,6 +114,10 @@ export const groups = {
   },
 
   async leave(context: Context, typed: string) {
-    await (await findChat(context, typed)).leave()
+    const { me } = context
+    await context.catchUp()
+    const isTyped = ({ name }: { name: string }) => fold(name) === fold(typed)
+    const asked = me.inbox().some(({ info }) => isTyped(info)) ? undefined : (await me.ownJoinRequests()).find(isTyped)
+    await (asked ? me.withdrawJoinRequest(asked) : (await findChat(context, typed)).leave())
   },
 }

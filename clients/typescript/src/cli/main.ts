@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 // The command `catbird`. It loads the library only if no other command has opened the device.
-import { createReadStream, createWriteStream, readFileSync } from 'node:fs'
+import { createReadStream, createWriteStream, existsSync, readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { InvalidArgumentError, Option, program } from 'commander'
@@ -164,6 +164,7 @@ program
     const path = spool.create()
     const name = (await connection.call('save', [chat, file, path])) || 'file'
     const flags = output ? 'w' : 'wx' // A name that the sender has chosen never replaces a file.
+    if (!output && existsSync(resolve(directory, name))) throw new Error(`${name} exists: choose a path with --output`)
     const target = output === '-' ? process.stdout : createWriteStream(resolve(directory, output ?? name), { flags })
     await pipeline(createReadStream(path), target, { end: output !== '-' })
     if (!output) await print(oneLine(name))

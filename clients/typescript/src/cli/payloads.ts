@@ -5,6 +5,8 @@ import { plainText } from './terminal.js'
 const FORMATS = 'send plain text, a form with text=, or JSON in the format of Slack or Alertmanager'
 /** curl labels any body as a form, so only a body that starts like one is read as one. */
 const FORM = /^([\w.-]+=[^&\s]*&){0,50}(payload|text)=/
+/** More alerts than this begin with their number, because the message may be shortened. */
+const COUNTED_ABOVE = 10
 const STATES = new Map<unknown, string>([
   ['firing', '🔥 Firing'],
   ['resolved', '✅ Resolved'],
@@ -35,10 +37,10 @@ function decode(bytes: Uint8Array, charset: string): string {
 
 /** Reads a form or a query. Unlike URLSearchParams, it refuses bytes that are not text. */
 export function fieldsOf(encoded: string, charset = 'utf-8'): [name: string, value: string][] {
-  const spaced = encoded.includes(' ') ? encoded : encoded.replaceAll('+', ' ') // With a space, it was not encoded.
+  const isRaw = encoded.includes(' ') // With a space, it was not encoded, so a + or an & can be text.
   const unescape = (part: string) =>
     part.replace(/(%[\da-f]{2}){1,100000}/gi, run => decode(Buffer.from(run.replaceAll('%', ''), 'hex'), charset))
-  return spaced.split('&').map(field => {
+  return (isRaw ? encoded.split(/&(?=[\w.-]+=)/) : encoded.replaceAll('+', ' ').split('&')).map(field => {
     const [name = ''] = field.split('=', 1)
     return [unescape(name), unescape(field.slice(name.length + 1))]
   })
@@ -91,5 +93,6 @@ function fromAlertmanager({ title, text, message, truncatedAlerts }: Json, alert
     return join('\n', [heading, summary, description, message, values, runbook, generatorURL, ...more])
   }
   const more = truncatedAlerts ? `and ${show(truncatedAlerts)} more` : ''
-  return join('\n\n', [title, text, message, ...alerts.map(describe), more])
+  const count = alerts.length > COUNTED_ABOVE ? `${String(alerts.length)} alerts` : ''
+  return join('\n\n', [count, title, text, message, ...alerts.map(describe), more])
 }

@@ -69,7 +69,7 @@ async function upload(
   const bare = keepMetadata ? whole : await removeMetadata(whole).catch(explain)
   using spool = new Spool()
   const data = bare === whole ? whole : await blobOf(await spool.add(Readable.fromWeb(bare.stream() as ReadableStream)))
-  const name = file.name ?? `output.${mime.getExtension(bare.type) ?? 'txt'}`
+  const name = file.name ?? `output.${mime.getExtension(bare.type || 'text/plain') ?? 'txt'}`
   const onProgress = (done: number, total: number) => void report({ upload: { name, done, total } })
   return await chat.upload(data, { name, type: mime.getType(name) ?? bare.type, signal, onProgress })
 }

@@ -78,7 +78,10 @@ async function begin(context: Context, typed: string, start: TailStart): Promise
     const isKnown = chat && after === positionOf(me, chat, Math.min(Number(index), chat.info.messageCount))
     if (isKnown && (!within || latestOf(me, chat) === latestOf(me, me.conversation(within))))
       return [chat, Number(index)]
-    throw new CatbirdError('InvalidRequest', 'the position is not one that this device has given out for this chat')
+    throw new CatbirdError(
+      'InvalidRequest',
+      'the position is not one that this device has given out for this chat: drop it',
+    )
   }
   if (last === undefined) return [me.conversation(typed), 0]
   const chat = await findChat(context, typed)

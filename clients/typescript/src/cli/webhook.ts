@@ -45,8 +45,11 @@ export class Webhooks {
       keepMetadata: ['', '1', 'true'].includes(query.get('keep-metadata') ?? 'false'),
     }
     const { size } = statSync(path)
-    if (query.has('file') || size > MAX_CONVERTED_BYTES) post.files.push({ name: query.get('file') || undefined, path })
-    else if (size > 0 || !post.text) post.text += (post.text && '\n') + textOf(readFileSync(path), type)
+    if (query.has('file')) post.files.push({ name: query.get('file') || undefined, path })
+    else if (size > MAX_CONVERTED_BYTES) {
+      post.files.push({ name: type.includes('json') ? 'message.json' : undefined, path })
+      post.text ||= 'This message is too large to show, so it is attached.'
+    } else if (size > 0 || !post.text) post.text += (post.text && '\n') + textOf(readFileSync(path), type)
     if (size > LONG_BODY_BYTES && post.files.length === 0 && post.text.length > SHORTENED_LENGTH) {
       post.wholeText = await spool.add([Buffer.from(post.text)])
       post.text = `${post.text.slice(0, SHORTENED_LENGTH).replace(/\n.{0,500}$|[\ud800-\udbff]$/, '')}\n…`
