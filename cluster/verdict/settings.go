@@ -82,7 +82,7 @@ func compareSettings(nodes []Node, restarting bool) (found []Finding) {
 	}
 	if changing != nil {
 		found = append(found, Finding{
-			Kind: Rollout, Text: "A rollout is changing " + strings.Join(changing, ", ") + ".", Advice: "Restart the remaining nodes, one at a time.",
+			Kind: Rollout, Text: "A rolling restart is changing " + strings.Join(changing, ", ") + ".", Advice: "Restart the remaining nodes, one at a time.",
 		})
 	}
 	return found

@@ -83,6 +83,8 @@ func (c *setFlagsCmd) setAll(ctx context.Context, t *tool) error {
 	}
 	if isRollback {
 		warnings = append(warnings, rollbackWarnings(done)...)
+	} else if c.ActorSystem == nil && slices.ContainsFunc(done, func(f nodeFlags) bool { return !f.ActorSystem }) {
+		warnings = append(warnings, "actors stay off where they were off: add --actor-system to turn them on")
 	}
 	return errors.Join(failure, write(t, done, writeNodeFlags), t.warn(warnings))
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
+	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -17,6 +19,9 @@ import (
 // errUnderWay selects the exit code exitUnderWay.
 var errUnderWay = errors.New("the rollout is under way")
 
+// digits matches the figures of a reason, which change without a change of the state.
+var digits = regexp.MustCompile(`\d+`)
+
 type rolloutCmd struct {
 	Show    showRolloutCmd  `cmd:"" default:"withargs" help:"Show the step, the time left and the criteria. This is the default. The exit code is 0 if the plan is done, 4 if it is under way, and otherwise 1."`
 	Start   startRolloutCmd `cmd:"" help:"Raise the share of the actors in steps, and turn them off if they fail."`
@@ -28,12 +33,18 @@ type rolloutCmd struct {
 }
 
 type startRolloutCmd struct {
-	Steps string `name:"steps" placeholder:"PERCENT:TIME,…" help:"The steps. The default is the node's ACTOR_ROLLOUT_PLAN, or else 10:24h,50:48h,100:7d."`
+	Steps *string `name:"steps" placeholder:"PERCENT:TIME,…" help:"The steps. The default is the node's ACTOR_ROLLOUT_PLAN, or else 10:24h,50:48h,100:7d."`
 }
 
 // Run starts a plan.
 func (c *startRolloutCmd) Run(ctx context.Context, t *tool) error {
-	return controlRollout(ctx, t, admin.RolloutCommand{Action: "start", Steps: c.Steps})
+	start := admin.RolloutCommand{Action: "start"}
+	if c.Steps != nil {
+		if start.Steps = strings.TrimSpace(*c.Steps); start.Steps == "" {
+			return errors.New("--steps: is empty: write steps such as 10:1h,100:1d, or leave it out for the default")
+		}
+	}
+	return controlRollout(ctx, t, start)
 }
 
 // rolloutAction is a command that has the name of its action.
@@ -96,7 +107,7 @@ func (c *showRolloutCmd) watch(ctx context.Context, t *tool, r admin.Rollout) (a
 	var failure error
 	var printed string
 	show := func() error {
-		state := fmt.Sprint(r.State, r.Step, failure != nil)
+		state := fmt.Sprint(r.State, r.Step, failure != nil, digits.ReplaceAllString(r.Reason, ""))
 		if state == printed {
 			return nil
 		}

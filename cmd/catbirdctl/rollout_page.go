@@ -20,12 +20,17 @@ func rolloutHeadline(r admin.Rollout) span {
 	step := fmt.Sprintf("step %d of %d", r.Step, len(r.Steps))
 	share := "Each node's settings decide its share."
 	if r.Percent != nil {
-		share = fmt.Sprintf("The stored share is %d%%.", *r.Percent)
+		if share = fmt.Sprintf("The stored share is %d%%.", *r.Percent); *r.Percent == 0 {
+			share += " To end this rollback, start a rollout."
+		}
 	}
 	switch r.State {
 	case admin.RolloutNone:
 		return plain("No rollout has started. " + share)
 	case admin.RolloutDone:
+		if r.Percent != nil && *r.Percent == 0 {
+			return yellow("Actors were turned off after the rollout was done. " + share)
+		}
 		return green("The rollout is done. " + share)
 	case admin.RolloutAborted:
 		return yellow(fmt.Sprintf("The rollout has ended in %s. %s", step, share))

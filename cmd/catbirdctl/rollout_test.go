@@ -114,6 +114,7 @@ func TestRolloutCommands(t *testing.T) {
 	b := startPolling(t, database, harness.InCluster("b", redis, a.GossipAddr()))
 	runAt(t, a, "rollout pause", exitFailure, "no rollout is under way")
 	runAt(t, a, "rollout start --steps=50:1h,10:1h", exitFailure, "must rise")
+	runAt(t, a, "rollout start --steps=", exitFailure, "is empty")
 	runAt(t, a, turnOff, exitOK)
 	runAt(t, a, "rollout start", exitOK, "step 1 of 3", "[10% for 1 day]  50% for 2 days  100% for 7 days")
 	awaitShare(t, 10, a, b)

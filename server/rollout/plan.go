@@ -185,7 +185,7 @@ func (p *plan) disturbance(shares map[string]int) string {
 		}
 	}
 	if p.Outage > 0 {
-		return "An outage affects the database or both paths, so this time does not count."
+		return "An outage stops the clock: the database is down, the direct path fails, or both paths have a P95 above 50 ms."
 	}
 	return ""
 }
@@ -249,9 +249,23 @@ func (p *plan) actorsADayAgo() int {
 	return -1
 }
 
+// recentTotal returns the sum of the recent rounds. At 100%, the direct path is that of the step before.
+func (p *plan) recentTotal() (total paths) {
+	for _, r := range p.Recent {
+		total.add(r)
+	}
+	if p.percent() == 100 {
+		total.Direct = p.Total.Direct
+	}
+	return total
+}
+
 // view returns the state for operators.
 func (s *state) view() admin.Rollout {
-	p := &s.plan
+	p := new(s.plan)
+	if p.Failed == errorRate || p.Failed == latency || p.Total.actors().total() == 0 && p.Outage > 0 {
+		p.Total = p.recentTotal() // the step's total has little or nothing of these rounds
+	}
 	v := admin.Rollout{State: p.State, Reason: p.Reason, Steps: p.Steps, DuplicateEpochs: p.Duplicates, History: p.Points}
 	if !s.Rollback.IsZero() {
 		v.Percent = new(0)

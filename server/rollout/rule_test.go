@@ -251,3 +251,13 @@ func TestAWeekOfNoiseDoesNotRollBack(t *testing.T) {
 	tier.Long(t, "judges 360,000 rounds")
 	expectNoRollback(t, 7*day)
 }
+
+func TestViewHasTheFiguresOfAStepThatHasOnlyAnOutage(t *testing.T) {
+	atEachStep(t, "all slow", 30, func(s *simulation, percent int) {
+		s.sometimes(1, false, delay(300))
+		s.run(time.Minute)
+		if v := s.view(); v.State != admin.RolloutHeld || v.Actors.P95 < 300 {
+			s.t.Errorf("at %d%%: %s, with %+v", percent, v.State, v.Actors)
+		}
+	})
+}
