@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"catbird/router/moderation"
+	"catbird/server/alert"
 	"catbird/server/rollout"
-	"catbird/server/status"
 )
 
 // alertTimeout bounds one attempt to reach ALERT_URL.
@@ -18,7 +18,7 @@ func (s *Server) buildRollout(o Options) {
 		Node: s.cfg.Cluster.NodeName, Settings: s.cfg.Actors, Store: s.store,
 		Flags: s.cluster.Dispatcher.Flags, SetFlags: s.cluster.SetFlags, Logger: s.log,
 	})
-	notifier := status.Notifier{Alerts: s.cfg.Alerts, Name: cmp.Or(s.cfg.Site.Domain, s.cfg.Cluster.NodeName), Timeout: alertTimeout, Pause: time.Second}
+	notifier := alert.Sender{Alerts: s.cfg.Alerts, Name: cmp.Or(s.cfg.Site.Domain, s.cfg.Cluster.NodeName), Timeout: alertTimeout, Pause: time.Second}
 	s.judge = rollout.NewJudge(s.share, rollout.JudgeConfig{
 		Interval: cmp.Or(o.ModerationInterval, moderation.Interval), Shares: s.memberShares, Registerer: s.registry,
 		Actors: func() (int, int64) { return s.cluster.Actors.Active(), s.cluster.Actors.Crashes() },

@@ -211,16 +211,16 @@ func TestFindings(t *testing.T) {
 	}
 	private := &Machine{Settings: config.Config{Moderation: config.Moderation{Private: new(config.Switch(true))}}}
 	for want, got := range map[string]Finding{
-		"ok backup: The last one is 25 hours old":                                                   checkBackups(copied, true, now.Add(25*time.Hour)),
-		"note backup: The last one is 1 minute old":                                                 checkBackups(local, true, now),
-		"problem backup: The last backup is 30 hours old":                                           checkBackups(local, true, now.Add(30*time.Hour)),
-		"problem backup: There is no nightly backup":                                                checkBackups(&config.Backups{Dir: dir + "/new", Days: 7}, true, now),
-		"note backup: Catbird does not back up Postgre":                                             checkBackups(local, false, now.Add(30*day)),
-		"note backup: Nightly backups are turned off":                                               checkBackups(&config.Backups{Dir: dir}, true, now.Add(30*day)),
-		"ok disk: 3.0 GiB of 20 GiB":                                                                checkDisk(&admin.Disk{Size: 20 << 30, Free: 3 << 30})[0],
-		"problem disk: Only 1.5 GiB of 20 GiB":                                                      checkDisk(&admin.Disk{Size: 20 << 30, Free: 3 << 29})[0],
-		"problem retention: Messages or files over 30":                                              checkEvictions(now.Add(-25 * time.Hour))[0],
-		"note retention: Messages or files over 30":                                                 checkEvictions(now.Add(-3 * day))[0],
+		"ok backup: The last one is 25 hours old":                              checkBackups(copied, true, now.Add(25*time.Hour)),
+		"note backup: The last one is 1 minute old":                            checkBackups(local, true, now),
+		"problem backup: The last backup is 30 hours old":                      checkBackups(local, true, now.Add(30*time.Hour)),
+		"problem backup: There is no nightly backup":                           checkBackups(&config.Backups{Dir: dir + "/new", Days: 7}, true, now),
+		"note backup: Catbird does not back up Postgre":                        checkBackups(local, false, now.Add(30*day)),
+		"note backup: Nightly backups are turned off":                          checkBackups(&config.Backups{Dir: dir}, true, now.Add(30*day)),
+		"ok disk: 3.0 GiB of 20 GiB":                                           checkDisk(&admin.Disk{Size: 20 << 30, Free: 3 << 30})[0],
+		"problem disk: Only 1.5 GiB of 20 GiB":                                 checkDisk(&admin.Disk{Size: 20 << 30, Free: 3 << 29})[0],
+		"problem retention: Messages or files over 30":                         checkEvictions(now.Add(-25 * time.Hour))[0],
+		"note retention: Messages or files over 30":                            checkEvictions(now.Add(-3 * day))[0],
 		"problem cluster: Node b does not respond to a. It may have just died": checkMember(admin.Member{Name: "b"}, "a")[0],
 
 		"ok push": checkPush([]push.ServiceHealth{{Failures: 2, Widespread: true}}),

@@ -6,37 +6,23 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/cenkalti/backoff/v7"
-
 	"catbird/internal/disk"
-	"catbird/internal/printable"
-	"catbird/server/config"
+	"catbird/server/alert"
 )
 
-const (
-	// maxMessage is below the 2,000 characters that Discord accepts.
-	maxMessage   = 1900
-	sendAttempts = 4
-	minStateSize = 8 << 10
-)
+const minStateSize = 8 << 10
 
 // Notifier sends the changes between reports to the operator.
 type Notifier struct {
-	Alerts config.Alerts
-	// Name identifies the service in messages.
-	Name string
+	alert.Sender
 	// StateFile remembers the problems that have been sent.
 	StateFile string
-	// Timeout limits each request, and Pause is the time before the first retry.
-	Timeout, Pause time.Duration
 }
 
 // sent is a problem that the operator has received.
@@ -60,9 +46,7 @@ func (n *Notifier) Notify(ctx context.Context, r Report) (err error) {
 	}
 	delivered := n.Alerts.URL != "" && err == nil
 	if n.Alerts.Heartbeat != "" && !slices.ContainsFunc(r.Problems(), func(f Finding) bool { return !f.routine || !delivered }) {
-		if _, failure := n.request(ctx, http.MethodGet, n.Alerts.Heartbeat, "", nil); failure != nil {
-			err = errors.Join(err, fmt.Errorf("HEARTBEAT_URL: %w", failure))
-		}
+		err = errors.Join(err, n.Heartbeat(ctx))
 	}
 	return err
 }
@@ -131,62 +115,4 @@ func compare(before []sent, r Report) (lines []string, after []sent) {
 		}
 	}
 	return lines, after
-}
-
-// Send posts a message to ALERT_URL as plain text, which ntfy expects. If that is refused, it posts the JSON that the
-// webhooks of Slack, Mattermost and Discord expect.
-func (n *Notifier) Send(ctx context.Context, lines ...string) error {
-	text := "Catbird at " + n.Name
-	for _, line := range lines {
-		text += "\n\n" + printable.Line(line)
-	}
-	if len(text) > maxMessage {
-		text = strings.ToValidUTF8(text[:maxMessage], "") + "…\n\nFor the rest, run: catbirdctl status"
-	}
-	status, err := n.request(ctx, http.MethodPost, n.Alerts.URL, "text/plain; charset=utf-8", []byte(text))
-	if status == http.StatusBadRequest || status == http.StatusUnsupportedMediaType || status == http.StatusUnprocessableEntity {
-		body, _ := json.Marshal(map[string]string{"text": text, "content": text}) // strings always encode
-		_, err = n.request(ctx, http.MethodPost, n.Alerts.URL, "application/json", body)
-	}
-	if err != nil {
-		return fmt.Errorf("ALERT_URL: %w", err)
-	}
-	return nil
-}
-
-// request repeats a request after a temporary failure. Its error does not contain the URL, which is a secret.
-func (n *Notifier) request(ctx context.Context, method string, target config.Secret, contentType string, body []byte) (status int, err error) {
-	client := &http.Client{Timeout: n.Timeout, Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}}
-	if method == http.MethodPost { // after a redirect, the message would be dropped
-		client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	}
-	pauses := backoff.NewExponentialBackOff()
-	pauses.InitialInterval = n.Pause
-	_, err = backoff.Retry(ctx, func() (none struct{}, err error) {
-		req, err := http.NewRequestWithContext(ctx, method, target.Reveal(), bytes.NewReader(body))
-		if err != nil {
-			return none, backoff.Permanent(errors.New("is not a URL"))
-		}
-		if contentType != "" {
-			req.Header.Set("Content-Type", contentType)
-		}
-		resp, err := client.Do(req)
-		if failure, is := errors.AsType[*url.Error](err); is {
-			return none, failure.Err
-		} else if err != nil {
-			return none, err
-		}
-		defer resp.Body.Close()
-		if status = resp.StatusCode; status/100 == 2 {
-			return none, nil
-		}
-		if err = fmt.Errorf("the response has status %d", status); status < http.StatusInternalServerError && status != http.StatusTooManyRequests {
-			err = backoff.Permanent(err)
-		}
-		return none, err
-	}, backoff.WithBackOff(pauses), backoff.WithMaxTries(sendAttempts))
-	if failure := backoff.AsRetryError(err); failure != nil {
-		err = failure.LastErr
-	}
-	return status, err
 }
