@@ -14,7 +14,7 @@ export CATBIRD_ENV_FILE :=
 
 # Starts PostgreSQL and Redis for the tests, unless TEST_DATABASE_URL and TEST_REDIS_URL are set.
 SERVERS  = go run $(GOTESTFLAGS) ./test/withservers --
-TEST    := env GORACE=atexit_sleep_ms=0 go test -p 2 -vet=off -timeout 15m
+TEST    := env GORACE=atexit_sleep_ms=0 go test -p 2 -vet=off -timeout 30m
 # Every step of CI that compiles Catbird uses these flags, so that each package is compiled once.
 # Disabling debug information and inlining halves the compile time. checkptr is off because Catbird
 # does not use unsafe pointers.
