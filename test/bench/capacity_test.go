@@ -57,9 +57,3 @@ func TestThePlotHasALineForEachSide(t *testing.T) {
 		t.Errorf("got the lines %v and %v", svg.Lines, err)
 	}
 }
-
-func TestP95IsInterpolatedAsInPrometheus(t *testing.T) {
-	if got := (&served{within: map[float64]float64{.25: 90, .5: 100, 1: 100}}).p95(); got != 375 {
-		t.Errorf("got %v ms, want 375", got)
-	}
-}

@@ -18,7 +18,9 @@ const EXPORT_PAGE = { messages: 500, bytes: 4 << 20 }
 /** Showing or erasing one imported message reads its whole page. */
 const IMPORT_PAGE = { messages: 128, bytes: 128 << 10 }
 
-const OPTIONAL = 'id typed byAdmin missedBy stamped firstSent keptFor proof sharedBy votesUpTo standIn deletes'.split(' ')
+const OPTIONAL = 'id typed byAdmin missedBy stamped firstSent keptFor proof sharedBy votesUpTo standIn deletes'.split(
+  ' ',
+)
 
 /** Leaves out the fields that concern only one device. */
 function archived({ seq, createdAt, sender, deviceId, data, ...rest }: Archived): Archived {
