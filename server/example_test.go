@@ -3,7 +3,6 @@ package server_test
 import (
 	"context"
 	"fmt"
-	"log"
 	"log/slog"
 	"os"
 
@@ -16,21 +15,21 @@ import (
 func Example() {
 	dir, err := os.MkdirTemp("", "catbird")
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
-	defer os.RemoveAll(dir)
+	defer func() { _ = os.RemoveAll(dir) }() // a real program keeps its data
 	cfg, err := config.FromVars(map[string]string{
 		"SERVICE_DID": "did:web:chat.example.org", "DATA_DIR": dir, "ENABLE_ACTOR_SYSTEM": "true",
 		"SERVER_HOST": "127.0.0.1", "SERVER_PORT": "0", "INTERNAL_PORT": "0", "DRAIN_DELAY": "0s",
 	})
 	if err != nil {
-		log.Panic(err)
+		panic(err)
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
 	node, err := server.New(ctx, server.Options{Config: cfg, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
-		log.Panic(err)
+		panic(err)
 	}
 	go func() {
 		<-node.Ready()
@@ -39,7 +38,7 @@ func Example() {
 	}()
 	// Run serves until ctx is canceled, and then shuts down gracefully.
 	if err := node.Run(ctx); err != nil {
-		log.Panic(err)
+		panic(err)
 	}
 	fmt.Println(node.State())
 	// Output:

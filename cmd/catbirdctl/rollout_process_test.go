@@ -59,7 +59,7 @@ func buildWithFault(t *testing.T) (binary, selector string) {
 		"actor/fault.go": write("fault.go", actorFault),
 	}})
 	must(err)
-	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-overlay", write("overlay.json", string(overlay)), "-o", binary, "./cmd/catbird-server")
+	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-tags=nomsgpack", "-overlay", write("overlay.json", string(overlay)), "-o", binary, "./cmd/catbird-server")
 	build.Dir, build.Env = "../..", append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("building the server: %v\n%s", err, out)
@@ -183,7 +183,7 @@ func TestRolloutOfProcesses(t *testing.T) {
 			if err := os.WriteFile(selector, []byte(f.fault), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			defer os.Remove(selector)
+			defer func() { _ = os.Remove(selector) }() // if it stays, the next run fails
 			began := time.Now()
 			for _, n := range c.Nodes() {
 				for s := statusOf(t, n); s.ActorsEnabled || s.ActiveActors > 0; s = statusOf(t, n) {

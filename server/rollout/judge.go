@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"catbird/persistence"
 	"catbird/router/admin"
@@ -52,7 +51,7 @@ type Judge struct {
 // NewJudge returns a Judge for the node of k.
 func NewJudge(k *Keeper, cfg JudgeConfig) *Judge {
 	for _, criterion := range []string{crashes, duplicateEpochs, errorRate, latency} {
-		promauto.With(cfg.Registerer).NewGaugeFunc(prometheus.GaugeOpts{
+		cfg.Registerer.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "actor_rollout_failed", Help: "1 while actors are off because they have failed this criterion of a rollout.",
 			ConstLabels: prometheus.Labels{"criterion": criterion},
 		}, func() float64 {
@@ -60,7 +59,7 @@ func NewJudge(k *Keeper, cfg JudgeConfig) *Judge {
 				return 1
 			}
 			return 0
-		})
+		}))
 	}
 	return &Judge{cfg: cfg, keeper: k}
 }

@@ -64,7 +64,7 @@ export async function tail(context: Context, typed: string, start: TailStart): P
     if (!chat.info.replacedBy) throw new CatbirdError('NotMember', 'this account is no longer in the chat')
     const successor = await awaitSuccessor(me, chat)
     if (successor === chat) checkWritable(me, chat)
-    chat = me.conversation(String(chat.info.replacedBy))
+    chat = me.conversation(chat.info.replacedBy)
   }
 }
 

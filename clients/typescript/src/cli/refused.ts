@@ -39,7 +39,7 @@ export class Refused {
       }
       const sent = chat.post(draft, { id, onStored })
       sent.catch((error: unknown) => {
-        reject(error as CatbirdError)
+        reject(error instanceof Error ? error : new Error(String(error)))
         this.review(chat)
       })
     })

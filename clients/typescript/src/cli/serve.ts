@@ -117,11 +117,12 @@ export async function serve(connection: Connection, address: string): Promise<ne
   process.once('exit', logRepetitions)
   await print(`Listening on http://${bound}. Run catbird hook CHAT for the secret URL of a chat.`)
 
-  for (; ; await sleep(REOPEN_MS)) {
+  for (;;) {
     await connection.call('hold', [], { timeoutMs: 0 }).catch((error: unknown) => {
       const { code = '', message } = error as Error & { code?: string }
       if (!['StoreFailed', 'ENOSPC', 'EDQUOT'].includes(code)) throw error
       log(`the device is closed until its store works again: ${message.replace(/, \w+ '.*/, '')}`)
     })
+    await sleep(REOPEN_MS)
   }
 }

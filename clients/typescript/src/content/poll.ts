@@ -10,7 +10,7 @@ import { byArrival, inOrder, type Logged } from './order.js'
 
 const TYPE = 'blue.catbird.poll'
 /** The number of options in a poll: ten. */
-export const MAX_POLL_OPTIONS: number = CHOICES.length
+export const MAX_POLL_OPTIONS: number = CHOICES.length // eslint-disable-line @typescript-eslint/no-unnecessary-type-annotations -- The reference shows only written types.
 /** The number of characters in a question or an option. */
 export const MAX_POLL_LINE = 300
 

@@ -19,6 +19,7 @@ const SYSTEMS: [string, RegExp][] = [
 
 /** Returns a name for `deviceName`, such as "Firefox on Linux". Outside a browser, it returns undefined. */
 export function browserName(
+  // eslint-disable-next-line @typescript-eslint/no-unnecessary-type-annotations -- The reference shows only written types.
   userAgent: string = (globalThis as { navigator?: Partial<Navigator> }).navigator?.userAgent ?? '',
 ): string | undefined {
   const find = (table: [string, RegExp][]) => table.find(([, pattern]) => pattern.test(userAgent))?.[0]
