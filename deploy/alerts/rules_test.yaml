@@ -19,11 +19,11 @@ tests:
     values: '0+100x900'
   - series: 'http_requests_total{job="catbird",instance="a",op="send_message",status="503"}'
     values: '0x900'
-  - series: 'http_request_duration_seconds_bucket{job="catbird",instance="a",op="send_message",le="0.025"}'
+  - series: 'http_request_duration_seconds_bucket{job="catbird",instance="a",op="send_message",path="actor",le="0.025"}'
     values: '0+99x900'
-  - series: 'http_request_duration_seconds_bucket{job="catbird",instance="a",op="send_message",le="0.05"}'
+  - series: 'http_request_duration_seconds_bucket{job="catbird",instance="a",op="send_message",path="actor",le="0.05"}'
     values: '0+100x900'
-  - series: 'http_request_duration_seconds_bucket{job="catbird",instance="a",op="send_message",le="+Inf"}'
+  - series: 'http_request_duration_seconds_bucket{job="catbird",instance="a",op="send_message",path="actor",le="+Inf"}'
     values: '0+100x900'
   - series: 'cluster_members{job="catbird",instance="a",state="ready"}'
     values: '2x900'
@@ -213,11 +213,11 @@ tests:
   input_series:
   - series: 'node_ready{job="catbird",instance="a"}'
     values: '1x900'
-  - series: 'http_request_duration_seconds_bucket{job="catbird",instance="a",op="send_message",le="0.05"}'
+  - series: 'http_request_duration_seconds_bucket{job="catbird",instance="a",op="send_message",path="actor",le="0.05"}'
     values: '0+94x40'
-  - series: 'http_request_duration_seconds_bucket{job="catbird",instance="a",op="send_message",le="0.1"}'
+  - series: 'http_request_duration_seconds_bucket{job="catbird",instance="a",op="send_message",path="actor",le="0.1"}'
     values: '0+100x40'
-  - series: 'http_request_duration_seconds_bucket{job="catbird",instance="a",op="send_message",le="+Inf"}'
+  - series: 'http_request_duration_seconds_bucket{job="catbird",instance="a",op="send_message",path="actor",le="+Inf"}'
     values: '0+100x40'
   promql_expr_test:
   - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -229,11 +229,11 @@ tests:
   input_series:
   - series: 'node_ready{job="catbird",instance="a"}'
     values: '1x900'
-  - series: 'http_request_duration_seconds_bucket{job="catbird",instance="a",op="send_message",le="0.05"}'
+  - series: 'http_request_duration_seconds_bucket{job="catbird",instance="a",op="send_message",path="actor",le="0.05"}'
     values: '0+96x40'
-  - series: 'http_request_duration_seconds_bucket{job="catbird",instance="a",op="send_message",le="0.1"}'
+  - series: 'http_request_duration_seconds_bucket{job="catbird",instance="a",op="send_message",path="actor",le="0.1"}'
     values: '0+100x40'
-  - series: 'http_request_duration_seconds_bucket{job="catbird",instance="a",op="send_message",le="+Inf"}'
+  - series: 'http_request_duration_seconds_bucket{job="catbird",instance="a",op="send_message",path="actor",le="+Inf"}'
     values: '0+100x40'
   promql_expr_test:
   - expr: count by (alertname) (ALERTS{alertstate="firing"})

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { mkdirSync, readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import { appendFileSync, mkdirSync, readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -164,10 +164,16 @@ test('serve refuses webhooks while its own disk is full, and then goes on', asyn
   assert.throws(() => writeFileSync(filler, Buffer.alloc(8 << 20)), { code: 'ENOSPC' })
   await chat.post('The device cannot store this.')
   await repeat(health, /503/)
-  assert.match(await alert('during'), /^503 /)
+  // Closing the store can free space. A webhook that is acknowledged meanwhile must arrive too.
+  const during: string[] = []
+  await repeat(() => {
+    assert.throws(() => appendFileSync(filler, Buffer.alloc(8 << 20)), { code: 'ENOSPC' })
+    during.push(`during ${String(during.length)}`)
+    return alert(during.at(-1)!)
+  }, /^503 /)
   rmSync(filler)
-  await repeat(() => alert('during'), /^200 /)
-  assert.deepEqual(await texts(chat, 'during'), ['before', 'The device cannot store this.', 'during'])
+  await repeat(() => alert(during.at(-1)!), /^200 /)
+  assert.deepEqual(await texts(chat, during.at(-1)!), ['before', 'The device cannot store this.', ...during])
   assert.deepEqual([await health(), await serve.stop()], ['200', 0])
   assert.match(await serve.stderr, /no space left/)
 })

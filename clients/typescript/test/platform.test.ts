@@ -46,7 +46,7 @@ const EXCEPTIONS: Record<string, string[] | undefined> = {
   'archive/backup.ts': ['Response', 'Response.prototype'],
   'archive/gzip.ts': ['CompressionStream', 'DecompressionStream'],
   'atproto/deviceid.ts': ['navigator.locks'],
-  'base/binary.ts': ['new Blob', '.arrayBuffer'],
+  'base/binary.ts': ['.transfer', 'new Blob', '.arrayBuffer'],
   'device/election.ts': ['navigator.locks'],
   'device/tabs.ts': ['navigator.locks', 'BroadcastChannel', 'document'],
   'files/exchange.ts': ['.stream'], // for a response without a body, which Expo's fetch never returns
