@@ -33,7 +33,7 @@ test('the manual', async t => {
     const home = pathToFileURL('../../tools/site/dist/index.html')
     const page = await (await watchedContext(demo.browser, [home.origin], demo.problems)).newPage()
     await page.goto(home.href)
-    await page.getByRole('navigation').getByRole('link', { name: 'Host a chat' }).click()
+    await page.getByRole('navigation').getByRole('link', { name: 'Install and invite your club' }).click()
     await page.getByRole('heading', { name: 'Host a chat', level: 1 }).waitFor()
     await screenshots(page, 'site')
 
