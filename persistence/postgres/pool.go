@@ -33,6 +33,7 @@ type pool struct {
 	// slots has one element for each connection in use, and one for each that is withheld. pgxpool cannot change its size.
 	slots    chan struct{}
 	withheld atomic.Int64
+	owed     atomic.Int64 // withheld slots that are still in use
 	limited  sync.Once
 	all      func() []*pool // the pools of the store
 }
@@ -124,7 +125,7 @@ func (p *pool) release(conn *pgxpool.Conn, err error) {
 	} else {
 		conn.Release()
 	}
-	<-p.slots
+	p.freeSlot()
 }
 
 // closeTimeout is how long a closed connection keeps its place in the pool.

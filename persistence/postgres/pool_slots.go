@@ -34,7 +34,7 @@ func (p *pool) awaitConn(ctx context.Context) (*pgxpool.Conn, error) {
 			continue
 		}
 		retry := full && (p.p.Stat().IdleConns() > 0 || p.makeRoom(ctx))
-		if <-p.slots; !retry {
+		if p.freeSlot(); !retry {
 			return nil, err
 		}
 	}
@@ -60,7 +60,7 @@ func (p *pool) withholdSlot() bool {
 	}
 	time.AfterFunc(withholdTime, func() {
 		p.withheld.Add(-1)
-		<-p.slots
+		p.freeSlot()
 	})
 	return true
 }
@@ -75,21 +75,31 @@ func (p *pool) makeRoom(ctx context.Context) bool {
 		_ = conn.Hijack().Close(ctx) // the socket is closed in any case
 	}
 	if !largest.withholdSlot() {
-		<-largest.slots
+		largest.freeSlot()
 	}
 	return ctxwait.Sleep(ctx, exitTime)
 }
 
-// limit lowers the number of connections that can be in use, for good.
+// limit lowers the number of connections that can be in use, for good. It cannot wait for a slot, because the callers
+// that hold them may be waiting for this one.
 func (p *pool) limit(n int) {
 	p.limited.Do(func() {
-		p.withheld.Add(int64(cap(p.slots) - n))
-		go func() { // the callers that hold the slots may be waiting for this one
-			for range cap(p.slots) - n {
-				p.slots <- struct{}{}
+		for range cap(p.slots) - n {
+			p.withheld.Add(1)
+			select {
+			case p.slots <- struct{}{}:
+			default:
+				p.owed.Add(1)
 			}
-		}()
+		}
 	})
+}
+
+// freeSlot ends the use of a slot.
+func (p *pool) freeSlot() {
+	if owed := p.owed.Load(); owed == 0 || !p.owed.CompareAndSwap(owed, owed-1) {
+		<-p.slots
+	}
 }
 
 // size returns the number of connections that can be in use.
