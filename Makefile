@@ -73,8 +73,9 @@ step-code step-more-code step-web step-chart lint-go lint-typescript: export GOG
 step-code: cc
 	@$(SERVERS) $(MAKE) -sj2 step-client-core step-packages
 
+# The Go tests measure how long a cluster takes to recover, so the client's tests do not run beside them.
 step-more-code: cc
-	@$(SERVERS) $(MAKE) -sj2 step-client-more step-more-packages
+	@$(SERVERS) $(MAKE) -s step-more-packages step-client-more
 
 step-lint step-site step-model step-soak: step-%: %
 

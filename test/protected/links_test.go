@@ -111,7 +111,9 @@ func testSharedLinks(t *testing.T, api *catbird.Client) {
 	w.ok(w.alice.PutLink(ctx, l.Listing(dids(w.bob, w.carol)...).Link)) // the list grants nothing
 	w.ok(w.setRoles(w.alice, w.roles(w.alice)).send())
 	for _, u := range []*user{w.bob, w.carol, w.dave} {
-		w.ok(u.RefuseSharedRequest(ctx, shared, w.dave.DID()))
+		if u != w.dave { // that would withdraw his request
+			w.ok(u.RefuseSharedRequest(ctx, shared, w.dave.DID()))
+		}
 		w.ok(u.DeleteSharedLink(ctx, shared))
 		if own := w.links(w.alice).Links; len(w.links(u).Shared) > 0 || len(own) != 1 || len(own[0].Requests) != 1 {
 			t.Fatalf("%s is no admin, but sees or has changed the link: %+v", u.DID(), own)

@@ -10,12 +10,23 @@ import { readNotification } from '@catbird/client/push'
 import { authorMark } from '../src/content/mimi.js'
 import { pinAuthors } from '../src/protection/extras.js'
 import { extrasOf, withHash } from '../src/protection/profile.js'
-import { cluster, joined, methodOf, next, open, shiftClock, until } from './support/clients.js'
+import { cluster, joined, methodOf, next, open, shiftClock, until, type Client } from './support/clients.js'
 import { recorded, RECORDINGS, replay, type Recording } from './support/recording.js'
 import { describeEntry, messagesIn, showsMessages, when } from './support/timeline.js'
 
 const TALK = ['untyped', 'question (edited) 👍1', 'answer', '(deleted)', 'file']
 const YEAR_MS = 365 * 86_400_000
+
+/** Waits until an admin's device has added the author to the pin of release 0.7. */
+async function addsPinAuthor(admin: Client, { convos, hike, prefix }: Recording) {
+  const authors = async () => {
+    const { profile: bytes = assert.fail() } = (await admin.gateway.call('outline', { convoId: convos.hike })).closing
+    return [...pinAuthors(extrasOf(withHash(bytes)))]
+  }
+  for (let changed = next(admin, 'change'); (await authors()).length === 0; changed = next(admin, 'change'))
+    await changed
+  assert.deepEqual(await authors(), [[hike.meeting, authorMark(`${prefix}bob`)]])
+}
 
 /** Checks that the timeline shows `expected`, and that the messages of TALK have all their details. */
 async function assertTimeline({ prefix }: Recording, chat: Conversation, expected: string[]) {
@@ -83,6 +94,8 @@ function testRecording(recording: Recording) {
       await open(t, { ...(await recorded(t, recording, 'alice')), fetch, protection: 'preferred' }),
       await open(t, { ...(await recorded(t, recording, 'bob')), fetch, protection: 'preferred' }),
     ]
+    // Only the first copy of the admin's store that goes online can commit, so this cannot be a test of its own.
+    if ('hike' in recording) await addsPinAuthor(clients[0]!, recording)
     const settled = [...TALK, 'held 1', 'held 2', 'queued']
     for (const me of clients) {
       for (const id of GROUPS) {
@@ -283,16 +296,5 @@ describe('the shares and votes of release 0.7', () => {
     assert.equal(await (await chat.download(files[0]!)).text(), 'the way')
     await open(t, { ...(await recorded(t, recording, 'ivy')), fetch })
     await assertHike(chat, [BOB, IVY])
-  })
-
-  test("have a pin to which an admin's device adds the author", async t => {
-    const alice = await open(t, { ...(await recorded(t, recording, 'alice')), fetch: await replay(recording) })
-    const authors = async () => {
-      const { profile: bytes = assert.fail() } = (await alice.gateway.call('outline', { convoId: convos.hike })).closing
-      return [...pinAuthors(extrasOf(withHash(bytes)))]
-    }
-    for (let changed = next(alice, 'change'); (await authors()).length === 0; changed = next(alice, 'change'))
-      await changed
-    assert.deepEqual(await authors(), [[hike.meeting, authorMark(BOB)]])
   })
 })

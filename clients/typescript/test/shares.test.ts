@@ -498,7 +498,7 @@ describe('the checks of an entry', async () => {
   })
 
   test('refuse a file that is damaged, or has too many entries', async () => {
-    const share = { seq: 7, threads: [thread(message, await vote(eve))] }
+    const share = { seq: 7, threads: [{ ...thread(message, await vote(eve)), leftOut: 'before' as const }] }
     const { bytes, key } = await sealShare(share)
     assert.deepEqual(await openShare(bytes, key), share)
     await assert.rejects(openShare(bytes.subarray(1), key), { code: 'FileDamaged' })

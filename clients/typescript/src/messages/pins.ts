@@ -13,7 +13,7 @@ export interface Pin {
   /** Whether the message was deleted or has certainly expired. */
   isGone: boolean
   expiresAt?: number
-  /** The authorMark() that the profile lacks. Of a stand-in, it is known only to the user who pins that. */
+  /** The authorMark() that the profile lacks. A stand-in has one only while this user is pinning it. */
   author?: string
 }
 
