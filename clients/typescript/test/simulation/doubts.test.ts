@@ -5,6 +5,7 @@ import type { Conversation } from '@catbird/client'
 import { cluster } from '../support/clients.js'
 import type { Device } from './device.js'
 import { whyUnconfirmed } from './doubts.js'
+import type { Sent } from './ledger.js'
 import type { Exchange } from './link.js'
 import { Traffic } from './traffic.js'
 import { World } from './world.js'
@@ -28,6 +29,21 @@ test('a deleted key explains doubts about earlier members only if it has invited
   assert.equal(whyAlice('carol2', 'bob', 0), undefined)
   assert.equal(whyAlice('carol1', 'dave', 0), undefined)
   assert.equal(whyAlice('carol1', 'bob', 30), undefined)
+})
+
+/** The database goes back from time 30 to 20. Bob's device reads a message of time 50, and doubts Carol. */
+function whyAfterRestore(addedAt: number) {
+  const world = new World(cluster, 4)
+  const [, bob, carol] = world.accounts
+  world.ledger.causes.push({ kind: 'restore', from: 20, to: 30 })
+  world.ledger.grants.push({ device: 'alice1', convo: 'chat', added: ['carol'], at: addedAt })
+  world.ledger.sent.set('a', { convo: 'chat', from: 50, to: 51, readers: [{ device: 'bob1' }] } as Sent)
+  const device = { name: 'bob1', account: bob, installedAt: 0, traffic: new Traffic() } as Device
+  return whyUnconfirmed(world, device, { id: 'chat', info: { unconfirmed: { members: [carol!.did] } } } as Conversation)
+}
+
+test('a restore explains doubts only about changes between its backup and the recovery of the device', () => {
+  assert.deepEqual([10, 25, 40, 60].map(whyAfterRestore), [undefined, 'restore', 'restore', undefined])
 })
 
 /** Alice invites Bob at time 10, and Carol at `addedAt`. Bob's device shows `states`, and rejoins at time 30. */

@@ -25,7 +25,7 @@ export const isPassing = (reason: Reason) => reason === 'outage' || reason === '
 
 /** Returns why the device may lack proof for what it shows as unconfirmed. */
 export function whyUnconfirmed(world: World, device: Device, chat: Conversation): Reason | undefined {
-  if (wasRestored(world, device)) return 'restore'
+  if (hasMissedChange(world, device, chat)) return 'restore'
   const { members = [], admins = [], permissions = [] } = chat.info.unconfirmed ?? {}
   const doubted = [...members, ...(admins.length + permissions.length > 0 ? [undefined] : [])]
   const reasons = doubted.map(did => whyDoubted(world, device, chat, did))
@@ -34,18 +34,29 @@ export function whyUnconfirmed(world: World, device: Device, chat: Conversation)
 
 /** Returns why the device may show an invitation that its account has accepted. */
 export function whyInvited(world: World, device: Device, chat: Conversation): Reason {
-  if (wasRestored(world, device)) return 'restore'
   const { ledger } = world
   const { account } = device
   const addedAt = ledger.grants.findLast(g => g.convo === chat.id && g.added.includes(account.name))?.at ?? 0
   const stored = ledger.bookmarks.filter(b => b.convo === chat.id && b.account === account.name && b.at > addedAt)
+  if (ledger.setbacks({ from: addedAt, to: Infinity }, device.name).length > 0) return 'restore'
   if (account.pds !== 'up') return 'outage'
   if (stored.some(bookmark => ledger.hasLostKey(bookmark.device))) return 'deletedKey'
   return stored.length > 0 || hasWitness(world, device, chat) ? 'lateBookmark' : 'noBookmark'
 }
 
-const wasRestored = (world: World, { name }: Device) =>
-  world.wasRestored || world.ledger.causes.some(cause => cause.kind === 'rollback' && cause.device === name)
+/**
+ * Reports whether members or roles have changed after the copy to which the database or the device's store has gone back,
+ * and before the device has recovered. It has once it has read a message that was sent after the restore.
+ */
+function hasMissedChange({ consent, ledger }: World, { name }: Device, { id }: Conversation): boolean {
+  const convos = consent.lineage(id)
+  const changes = [...ledger.grants, ...ledger.removals.map(removal => ({ ...removal, at: removal.from }))]
+  const read = [...ledger.sent.values()].filter(m => m.convo === id && m.readers?.some(r => r.device === name))
+  return ledger.setbacks({ from: 0, to: Infinity }, name).some(({ from, to }) => {
+    const recoveredAt = Math.min(...read.flatMap(m => (m.from > to ? m.to : [])))
+    return changes.some(({ convo, at }) => convos.includes(convo) && from <= at && at < recoveredAt)
+  })
+}
 
 /** Without `did`, the doubt is about a role. */
 function whyDoubted(world: World, device: Device, chat: Conversation, did?: string): Reason | undefined {

@@ -421,6 +421,12 @@ export class Ledger {
     return this.hasLostKey(device) && (this.gone.some(d => d.device === device) || this.#befell('rollback', device))
   }
 
+  /** Returns the restores and the rollbacks that overlap `span`. With `device`, those of other devices are left out. */
+  setbacks(span: Span, device?: string): Span[] {
+    const rollbacks = this.#causes('rollback').filter(cause => cause.device === (device ?? cause.device))
+    return [...this.#causes('restore'), ...rollbacks].filter(cause => overlaps(cause, span))
+  }
+
   /** Reports whether a restore may have lost the message, or its repetition after an earlier restore. */
   #isLost(m: Sent): boolean {
     return this.#causes('restore').some(restore => overlaps(restore, m))

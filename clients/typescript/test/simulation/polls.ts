@@ -2,7 +2,6 @@
 import { newPoll, totalsOf, type Conversation, type Poll } from '@catbird/client'
 import { pickChat, type Action } from './actions.js'
 import type { Device } from './device.js'
-import { hasHappened } from './lacks.js'
 import type { Span } from './ledger.js'
 import { messageRefusals } from './posts.js'
 import type { Random } from './random.js'
@@ -104,6 +103,12 @@ function entriesOf({ shown }: Device, { convo, id }: Asked): string {
   return own.map(({ id, createdAt }) => `${id} ${createdAt}`).join()
 }
 
+/** Reports whether the database or a store has gone back between the question and the last call about it. */
+function wasSetBack({ ledger }: World, { from, votes, closedAt }: Asked): boolean {
+  const to = closedAt === undefined ? Math.max(from, ...votes.map(vote => vote.to)) : Infinity
+  return ledger.setbacks({ from, to }).length > 0
+}
+
 /** Returns the problems that remain once everything has settled. */
 export async function pollProblems(world: World): Promise<string[]> {
   const problems: string[] = []
@@ -120,8 +125,7 @@ export async function pollProblems(world: World): Promise<string[]> {
       if (totals === undefined) continue
       first ??= { device, totals }
       if (totals === first.totals) continue
-      const otherVotes =
-        hasHappened(world, 'restore', 'rollback') && entriesOf(device, asked) !== entriesOf(first.device, asked)
+      const otherVotes = wasSetBack(world, asked) && entriesOf(device, asked) !== entriesOf(first.device, asked)
       if (!world.ledger.excuses.any(`${question} ${device.name}`, { otherVotes }))
         problems.push(`${question} has ${first.totals} on ${first.device.name}, but ${totals} on ${device.name}`)
     }
@@ -140,7 +144,7 @@ function checkVoters(world: World, asked: Asked, { options, single, closed }: Po
       problems.push(`counts ${account.name} for the options ${shown.join()}`)
     const last = calls.at(-1)
     const period = world.groups.get(convo)?.memberships.get(account)?.period
-    if (!hasAll || !last?.chosen || !period?.member || hasHappened(world, 'restore', 'rollback')) continue
+    if (!hasAll || !last?.chosen || !period?.member || wasSetBack(world, asked)) continue
     // Another device of the account may not have read the earlier calls.
     const isClear = calls.every(call => call === last || (call.to < last.from && call.by === last.by))
     if (isClear && period.from < last.from && last.to < closedAt && !shown.includes(last.option))

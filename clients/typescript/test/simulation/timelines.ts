@@ -76,10 +76,10 @@ function mayLeaveCiphertext(world: World, { mayBeLate, refused, by, target }: Am
 
 /** Repeated and held messages appear late, so the devices of one account can disagree on whose change was last. */
 function mayDifferInOrder(world: World, amendments: Amendment[]): boolean {
-  const { causes, failedLookups } = world.ledger
+  const { failedLookups } = world.ledger
   const edits = amendments.filter(a => a.kind === 'edit')
   const reordered =
-    causes.some(({ kind }) => kind === 'restore' || kind === 'rollback') ||
+    edits.some(({ target }) => world.ledger.setbacks({ from: target.from, to: Infinity }).length > 0) ||
     edits.some(({ target }) => failedLookups.some(({ account, to }) => account === target.account && to > target.from))
   return reordered && world.ledger.excuses.allows('editOrder') && new Set(edits.map(a => a.by)).size > 1
 }
