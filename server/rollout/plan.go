@@ -195,6 +195,7 @@ func (p *plan) obstacle(suspect bool) string {
 	for i, c := range p.criteria() {
 		switch name := strings.ReplaceAll(c.Name, "_", " "); {
 		case c.Verdict == admin.CriterionMet:
+		case c.Verdict == admin.CriterionUnknown && c.Name == stableActors: // a step may be too short to judge it
 		case i == 0:
 			return fmt.Sprintf("There is too little traffic to tell: each path needs %s changes, actors have %s, and the direct path has %s.", c.Goal, c.Actors, c.Direct)
 		case c.Verdict == admin.CriterionUnknown:

@@ -50,6 +50,7 @@ const (
 	errorRate       = "errors"
 	latency         = "latency"
 	crashes         = "crashes"
+	stableActors    = "stable_actors"
 )
 
 // divergence returns the Kullback-Leibler divergence of a share from a lower one, and 0 from a higher one. By the
@@ -161,7 +162,7 @@ func (p *plan) criteria() []admin.Criterion {
 		}
 	}
 	now, before := p.activeActors(), p.actorsADayAgo()
-	stable := admin.Criterion{Name: "stable_actors", Goal: "judged after two days", Actors: strconv.Itoa(now), Verdict: admin.CriterionMet}
+	stable := admin.Criterion{Name: stableActors, Goal: "judged after two days", Actors: strconv.Itoa(now), Verdict: admin.CriterionUnknown}
 	if before >= 0 {
 		low, high := float64(min(now, before)), float64(max(now, before))
 		stable.Goal, stable.Verdict = fmt.Sprintf("about %d, as a day ago", before), verdict(true, high <= max(low*stableFactor, low+stableSlack))
