@@ -97,7 +97,7 @@ func trial(t *testing.T, r *release) {
 
 	var running sync.WaitGroup
 	running.Go(func() {
-		out, err := r.try(t, "kubectl", append(load, "--max-failed=0")...)
+		out, err := r.try(t, "kubectl", append(load, "--rate=2", "--conversations=5", "--max-failed=0")...) // PostgreSQL is emulated too
 		if t.Log(out); err != nil {
 			t.Error(err)
 		}

@@ -4,8 +4,9 @@ set -eu
 PATH=$(echo /usr/lib/postgresql/*/bin):/bin
 if [ ! -s "$PGDATA/PG_VERSION" ]; then
 	echo "$POSTGRES_PASSWORD" >/tmp/password
-	initdb --username=postgres --pwfile=/tmp/password --encoding=UTF8 --no-sync
-	echo 'host all all all scram-sha-256' >>"$PGDATA/pg_hba.conf"
-	echo "listen_addresses = '*'" >>"$PGDATA/postgresql.conf"
+	# On an emulated processor, SCRAM and fsync take longer than a node waits for its session.
+	initdb --username=postgres --pwfile=/tmp/password --auth=md5 --encoding=UTF8 --no-sync
+	echo 'host all all all md5' >>"$PGDATA/pg_hba.conf"
+	printf '%s\n' "listen_addresses = '*'" 'fsync = off' 'autovacuum = off' >>"$PGDATA/postgresql.conf"
 fi
 exec "$@"
