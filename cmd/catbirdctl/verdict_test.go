@@ -264,9 +264,9 @@ func TestStatusFindsEachFault(t *testing.T) {
 	began = time.Now()
 	p.start("c", "MESSAGE_RETENTION=2h", "JWT_SECRET="+strings.Repeat("hunter2", 5))
 	p.expect(began, both, exitOK,
-		`^note: A rolling restart is changing JWT_SECRET .one value on a, b; another value on c., MESSAGE_RETENTION ."30 days" on a, b; "2 hours" on c`)
+		`^note: A rolling restart is changing JWT_SECRET .one value on a, b; another value on c., MESSAGE_RETENTION ."1 year" on a, b; "2 hours" on c`)
 	p.expect(began, both, exitCheckFailed,
-		`^problem: Node c has .* JWT_SECRET is not the same as on a, b. MESSAGE_RETENTION is "2 hours", but "30 days" on a, b. .*systemctl restart`)
+		`^problem: Node c has .* JWT_SECRET is not the same as on a, b. MESSAGE_RETENTION is "2 hours", but "1 year" on a, b. .*systemctl restart`)
 	p.expectListed(a, "c", "ready", "settings")
 	p.stop("c")
 
