@@ -79,13 +79,20 @@ test('search', async t => {
       const chat = me.conversation(id)
       await chat.post({ files: [new File(['1'], 'voice.webm', { type: 'audio/webm' })] })
       await chat.post({ files: [new File(['1'], 'picture.jpeg', { type: 'image/jpeg' })] })
-      await chat.post('We meet at *Mill Lane* _sharp_')
+      await chat.post('We meet at *Mill Lane*, _sharp_')
+      await chat.post({
+        text: 'When?\n1️⃣ Now\n2️⃣ Later',
+        custom: { type: 'blue.catbird.poll', value: { single: true } },
+      })
+      await chat.post('A list\n1️⃣ Bread')
     }, notes)
     for (const [query, shown] of [
       ['Voice note', 'Voice note'],
       ['photos', 'photos'],
       ['voice', 'Voice note'],
-      ['mill', 'We meet at Mill Lane sharp'],
+      ['mill', 'We meet at Mill Lane, sharp'],
+      ['poll', 'Poll: When?'],
+      ['Lane, sharp', 'We meet at Mill Lane, sharp'],
       ['photo', 'photo'],
     ] as const) {
       await field.fill(query)

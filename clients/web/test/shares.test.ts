@@ -154,6 +154,10 @@ test('a founder who leaves is warned, a share marks her messages, and a poll nam
   await button(leaving, 'Leave').click()
   await log(bob).getByText('alice left').waitFor()
 
+  await press(bob, 'Details')
+  await bob.getByText('Messages of former members are left out.').waitFor()
+  await bob.keyboard.press('Escape')
+
   await bob.route('**/*.createUpload', route => route.abort())
   await bob.evaluate(id => me.conversation(id).add('did:example:carol'), id)
   await bob.getByText('Earlier messages are still being shared').waitFor()
@@ -162,14 +166,14 @@ test('a founder who leaves is warned, a share marks her messages, and a poll nam
   await show(carol, id)
   await press(carol, 'Accept')
   await row(carol, 'Earlier messages may still arrive').waitFor()
-  await carol.getByText('they arrive when the app of whoever added you is open').waitFor()
+  await carol.getByText('If none do, ask an admin for them').waitFor()
   await screenshots(carol, 'share-awaited')
   await bob.unrouteAll()
   await message(carol, 'Agreed').waitFor()
   await log(carol).getByText('Some messages here were not shared with you.').waitFor()
   await screenshots(carol, 'share-left-out')
   await bob.getByText('Earlier messages are still being shared').waitFor({ state: 'detached' })
-  await carol.getByText('they arrive when').waitFor({ state: 'detached' })
+  await carol.getByText('If none do').waitFor({ state: 'detached' })
 
   await bob.getByText(/^No answer yet: You$/).waitFor()
   await log(bob).getByRole('checkbox', { name: 'Friday' }).click()

@@ -52,6 +52,8 @@ test('a new group is not made if nobody is found', async () => {
   await submitPeople(alice, 'nobody')
   await problem(alice, /No account was found for “nobody”\./)
   await screenshots(alice, 'new-group')
+  await submitPeople(alice, 'Helga Braun')
+  await problem(alice, /No account was found for “Helga Braun”\. Only people you already chat with/)
   await submitPeople(alice, ' @Bob, alice ')
   await heading(alice, 'Climbing')
   await row(bob, 'Invited by alice').waitFor()

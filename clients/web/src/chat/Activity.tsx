@@ -60,8 +60,7 @@ export function Activity({ chat }: { chat: Conversation }) {
   else if (held > 0 && status !== 'removed')
     text = t('Checking who sent {count, plural, one {# message} other {# messages}}…', { count: held })
   else if (status === 'joining' && accepted) text = t('Joining the conversation…')
-  else if (awaitsShare && accepted)
-    text = t('If there are earlier messages to share, they arrive when the app of whoever added you is open.')
+  else if (awaitsShare && accepted) text = t('Earlier messages may still arrive. If none do, ask an admin for them.')
   return (
     <div class="activity">
       {offline && <small class="offline-hint">{t('Offline. Messages are sent when you are back.')}</small>}

@@ -62,11 +62,12 @@ export function Requests({ chat }: { chat: Conversation }) {
       {label}
     </button>
   )
+  // It follows the first answers, so that those stay in sight with large text.
+  const whatTheyRead = mayAdd && info.history && <WhatTheyRead chat={chat} />
   return (
     <div class="join-panel">
       <p>{t('{count, plural, one {# person asks} other {# people ask}} to join.', { count: requests.length })}</p>
       {!mayAdd && <small>{onlyAdminsAdd()}</small>}
-      {mayAdd && info.history && <WhatTheyRead chat={chat} />}
       {mayAdd && requests.length >= MAX_WAITING && <small>{linkIsFull()}</small>}
       {(field || newcomers.length > 1) && (
         <div class="join-all">
@@ -74,6 +75,7 @@ export function Requests({ chat }: { chat: Conversation }) {
           {newcomers.length > 1 && button(t('Let all in'), undefined, () => letIn(...newcomers))}
         </div>
       )}
+      {requests.length > 1 && whatTheyRead}
       <ul class="join-requests">
         {found.map(did => (
           <li key={did}>
@@ -96,6 +98,7 @@ export function Requests({ chat }: { chat: Conversation }) {
           </li>
         ))}
       </ul>
+      {requests.length === 1 && whatTheyRead}
     </div>
   )
 }

@@ -1,5 +1,6 @@
 // Says which pins new members do not get, and posts them as new messages.
 import { mayPost, summarize, type Conversation, type MessageEntry } from '@catbird/client'
+import { useFormerLeftOut } from '../join/former.js'
 import { Summary } from '../message/Summary.js'
 import { useEntries, useMissingPins } from '../session/entries.js'
 import { mayPin } from '../session/rights.js'
@@ -72,6 +73,7 @@ export function WhatTheyRead({ chat }: { chat: Conversation }) {
   const { gaps, pins, admins } = useInfo(chat)
   const unshared = useUnshared(chat)
   const count = unshared.length
+  const formerLeftOut = useFormerLeftOut(chat)
   const missing = useMissingPins(chat, useEntries(chat, pins))
   const others = admins.filter(did => did !== me.did).slice(0, MAX_NAMES)
   const lacks = gaps.length > 0 || missing > 0
@@ -87,8 +89,10 @@ export function WhatTheyRead({ chat }: { chat: Conversation }) {
     count > 0 &&
       !lacks &&
       t('They will be able to read earlier messages, but not {count, number} of the pins.', { count }),
+    count === 0 && !lacks && t('They will be able to read earlier messages and pins.'),
+    formerLeftOut,
   )
-  if (count === 0) return <small>{text || t('They will be able to read earlier messages and pins.')}</small>
+  if (count === 0) return <small>{text}</small>
   return (
     <details class="unshared-pins">
       <summary>{text}</summary>

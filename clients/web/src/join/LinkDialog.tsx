@@ -8,6 +8,7 @@ import { Problem } from '../ui/Form.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
 import { confirm, Dialog, toast } from '../ui/index.js'
 import { PartProblem, usePart } from '../ui/Part.js'
+import { useFormerLeftOut } from './former.js'
 import { linkIsFull } from './requests.js'
 import { whomToAsk } from './status.js'
 
@@ -36,6 +37,7 @@ export function LinkDialog({ chat, leftOut = [] }: { chat: Conversation; leftOut
   const load = () => Promise.all([chat.link(location.origin + location.pathname), me.privateService()])
   const { value: [link, privateService] = [], error } = useLoaded(load, [chat])
   const { value: qr, error: qrError } = usePart(() => import('../ui/Qr.js'))
+  const formerLeftOut = useFormerLeftOut(chat)
   const canShare = 'share' in navigator
   const turnOff = async () => {
     const text = sentences(
@@ -69,6 +71,7 @@ export function LinkDialog({ chat, leftOut = [] }: { chat: Conversation; leftOut
           chat.info.history
             ? t('They get the earlier messages and pins that your device has.')
             : t('They see only what is written after that.'),
+          formerLeftOut,
           isShared && t('The other admins can let them in too.'),
         )}
       </p>

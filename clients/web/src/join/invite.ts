@@ -78,5 +78,7 @@ export async function inviteTyped(
     const names = formatList(alike.map(label))
     return kindOf(name)({ names, count: alike.length })
   })
+  if (missing.some(name => /\s/.test(name) && kindOf(name) === notFound))
+    reasons.push(t('Only people you already chat with are found by name. Enter the handle of anybody else.'))
   return { foundAny, missing, reasons: [...new Set(reasons)] }
 }

@@ -45,11 +45,11 @@ function NoTotals({ chat, entry, isOpen }: Pick<Props, 'chat' | 'entry'> & { isO
 /** Names the members who have not voted, without those who cannot see the poll. */
 function Unanswered({ chat, entry, voted }: Pick<Props, 'chat' | 'entry'> & { voted: Set<string> }) {
   const { me } = useSession()
-  const { members, unreachable = [], history } = useInfo(chat)
+  const { members, unreachable = [], toShareWith = [], history } = useInfo(chat)
   const load = () => Promise.all([chat.newcomers(entry.id), chat.invitees()])
   const { value } = useLoaded(load, [entry.id, members.join(), history, voted.size])
   if (!value) return null
-  const unable = new Set([...value.flat(), ...unreachable, ...(entry.missedBy ?? [])])
+  const unable = new Set([...value.flat(), ...unreachable, ...toShareWith, ...(entry.missedBy ?? [])])
   const silent = members.filter(did => !voted.has(did))
   const able = silent.filter(did => did === me.did || !unable.has(did))
   if (able.length > 0) return <small>{rich('No answer yet: {names}', { names: <NameList dids={able} /> })}</small>

@@ -48,7 +48,8 @@ export function AccountsInput({ value, onChange, label = t('People'), members }:
     const named = personNamed(session, item)
     const words = split(item)
     const isKnown = (word: string) => completeName(session, word) !== word
-    const isName = !/[.:]\S/.test(item) && words.some(isKnown) && !words.every(isKnown)
+    const looksLikeName = words.some(isKnown) || words.every(word => /^\p{Lu}/u.test(word))
+    const isName = !/[.:]\S/.test(item) && looksLikeName && !words.every(isKnown)
     return named && words.length > 1 ? [named] : isName ? [item.trim()] : words
   }
   const change = (accounts: string[], rest = '') => {

@@ -26,6 +26,10 @@ const labels = (): [label: string, start: string][] => [
   }),
 ]
 
+/** The start of a line that the text of every poll has. */
+const FIRST_OPTION = '1️⃣ '
+const pollLabel = (question: string) => t('Poll: {question}', { question })
+
 const namesOf = ({ name }: Attachment): string[] =>
   isUnnamed(name) ? labels().flatMap(([label, start]) => (name.startsWith(start) ? label : [])) : [name]
 
@@ -39,6 +43,7 @@ export class Finder {
   /** The search is `paused` when a page of results is full and there may be more. */
   state: 'searching' | 'paused' | 'done' = 'searching'
   failure?: unknown
+  readonly #query: string
   readonly #controller = new AbortController()
   readonly #stream: AsyncGenerator<SearchResult | MessageEntry, void>
   /** The conversations whose results may be outdated. */
@@ -49,12 +54,14 @@ export class Finder {
     private readonly session: Pick<Session, 'me' | 'withNames'>,
     people: Person[],
     private readonly chat: Conversation | undefined,
-    private readonly query: string,
+    query: string,
     private readonly onChange: () => void,
   ) {
-    this.#stream = (chat ?? session.me).search(query, {
+    // The mark of a style can stand between a word and its punctuation.
+    this.#query = query.replace(/(?<=[\p{L}\p{N}])[,.;:!?]+(?!\S)/gu, '')
+    this.#stream = (chat ?? session.me).search(this.#query, {
       people,
-      labels: Object.fromEntries(labels()),
+      labels: { ...Object.fromEntries(labels()), [pollLabel('')]: FIRST_OPTION },
       signal: this.#controller.signal,
     })
   }
@@ -111,15 +118,16 @@ export class Finder {
   }
 
   #toResult(chat: Conversation, entry: MessageEntry): Result | undefined {
-    const { id, key, sender, at, text, files } = entry
+    const { id, key, sender, at, text, files, poll } = entry
     // The text as it was written still has the handles that the user may have searched for.
     for (const candidate of [
       unstyled(this.session.withNames(entry).text),
       unstyled(text),
       text,
       ...files.flatMap(namesOf),
+      poll ? pollLabel(poll.question) : '',
     ]) {
-      const [match] = matchesIn(candidate, this.query)
+      const [match] = matchesIn(candidate, this.#query)
       if (match) return { chat, id, key, sender, at, excerpt: plain(around(candidate, match)) }
     }
     return undefined
