@@ -360,6 +360,9 @@ func (b *batch) storeFailed(err error) (alive bool) {
 		b.r.log.Error("Actor crashed", "convo", b.a.convo, "error", err)
 		return b.crash()
 	}
+	if errors.Is(err, persistence.ErrLocked) {
+		return b.stop(stopLocked, asUnavailable(err))
+	}
 	return b.stop(stopStoreUnavailable, asUnavailable(err))
 }
 

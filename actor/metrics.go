@@ -53,7 +53,7 @@ func newMetrics(reg prometheus.Registerer, r *Registry) *metrics {
 		spawns:        counter("actor_spawns_total", "Actors that loaded their conversation."),
 		spawnFailures: counter("actor_spawn_failures_total", "Actors that could not load their conversation."),
 		stops: vec("actor_stops_total", "Actors that ended, by reason.", "reason",
-			stopIdle, stopEvicted, stopReleased, stopOwnedElsewhere, stopNotFound, stopStoreUnavailable, stopSessionExpired, stopSessionLost, stopConflict, stopCrashed),
+			stopIdle, stopEvicted, stopReleased, stopOwnedElsewhere, stopNotFound, stopStoreUnavailable, stopLocked, stopSessionExpired, stopSessionLost, stopConflict, stopCrashed),
 		errors: vec("actor_errors_total", "Errors in actors, by type.", "error_type",
 			"mailbox_full", "overloaded", "conflict", "append_failed", "database_unavailable", "outcome_unknown", "panic"),
 		claims:        vec("actor_claims_total", "Attempts to become the owner of a conversation in the database; held: by another node.", "outcome", "granted", "held", "not_found"),

@@ -22,6 +22,7 @@ const (
 	stopOwnedElsewhere   = "held_elsewhere"
 	stopNotFound         = "not_found"
 	stopStoreUnavailable = "database_unavailable"
+	stopLocked           = "locked"
 	stopSessionExpired   = "session_over"
 	stopConflict         = "conflict"
 	stopCrashed          = "crashed"

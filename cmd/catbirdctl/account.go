@@ -91,7 +91,9 @@ func (v accountView) writeDevices(t table) {
 			connected[device] = append(connected[device], n.Node)
 		}
 	}
-	if len(v.Devices) == 0 {
+	if len(v.Devices)+len(v.Convos) == 0 && v.Membership.DID == "" {
+		t.row("The account has no registered device and no conversation here. Check that it is the right one.")
+	} else if len(v.Devices) == 0 {
 		t.row("The account has no registered device.")
 	} else {
 		t.row("DEVICE", "NAME", "LAST SEEN", "CONNECTED TO", "PUSH")
@@ -147,6 +149,9 @@ func (v accountView) explainDelivery() string {
 		read = fmt.Sprintf("has read up to entry %d, and %s", *m.ReadSeq, read)
 	}
 	text := fmt.Sprintf("The conversation is stored up to entry %d (%s); the account %s.", d.LastSeq, formatTime(d.LastEntryAt), read)
+	if d.LastSeq == 0 {
+		text = "Nothing is stored in the conversation yet."
+	}
 	add := func(applies bool, sentence string) {
 		if applies {
 			text += " " + sentence
@@ -159,7 +164,7 @@ func (v accountView) explainDelivery() string {
 	for _, device := range v.Devices {
 		add(len(v.InGroup) > 0 && !slices.Contains(v.InGroup, device.ID), "Its device "+device.ID+" is not in the group, and cannot decrypt messages until it joins.")
 	}
-	add(v.InGroup == nil, "The server cannot see which devices are in this group.")
+	add(v.InGroup == nil, "The conversation is not protected, so the server does not know which devices are in its group.")
 	add(d.WelcomePending, "A device has not yet used the welcome with which it joins.")
 	return text
 }

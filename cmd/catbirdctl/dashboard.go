@@ -28,9 +28,11 @@ type totals struct {
 	ready, joining, leaving int
 	agree, unresponsive     int // nodes with the same ring; nodes that did not respond
 	actors                  int
+	missing                 int // nodes that are no members, such as dead ones
 }
 
 func countMembers(v admin.ClusterView) (t totals) {
+	t.missing = len(v.Nodes()) - len(v.Members)
 	for _, m := range v.Members {
 		switch m.State {
 		case "ready":
@@ -62,8 +64,8 @@ func (s snapshot) line() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s from=%s members=%d ready=%d joining=%d leaving=%d unresponsive=%d actors=%d ring=%s agree=%d",
 		at, s.View.Node, len(s.View.Members), t.ready, t.joining, t.leaving, t.unresponsive, t.actors, formatRingVersion(s.View.Ring.Version), t.agree)
-	for _, m := range s.View.Members {
-		fmt.Fprintf(&b, " %s=%s/%s/%s/%d", m.Name, m.State, strings.ReplaceAll(health(m), " ", "-"), formatOptional(m.ActiveActors), m.Partitions)
+	for _, m := range s.View.Nodes() {
+		fmt.Fprintf(&b, " %s=%s/%s/%s/%d", m.Name, m.State, strings.ReplaceAll(healthIn(s.View, m), " ", "-"), formatOptional(m.ActiveActors), m.Partitions)
 	}
 	return sanitize(b.String())
 }
@@ -103,7 +105,7 @@ func (s snapshot) frame(width, height int, colors bool) []string {
 	for _, row := range grid(rows) {
 		p.line(row...)
 	}
-	if hidden := len(s.View.Members) + 1 - len(rows); hidden > 0 {
+	if hidden := len(s.View.Nodes()) + 1 - len(rows); hidden > 0 {
 		p.line(faint(fmt.Sprintf("… and %d more", hidden)))
 	}
 	p.line()
@@ -119,7 +121,7 @@ func formatStates(t totals) string {
 	for _, s := range []struct {
 		n    int
 		name string
-	}{{t.joining, "joining"}, {t.leaving, "leaving"}, {t.unresponsive, "not responding"}} {
+	}{{t.joining, "joining"}, {t.leaving, "leaving"}, {t.unresponsive, "not responding"}, {t.missing, "missing"}} {
 		if s.n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", s.n, s.name))
 		}
@@ -130,7 +132,7 @@ func formatStates(t totals) string {
 // rows returns a header and as many members as fit into limit lines, together with the line that
 // counts the rest.
 func (s snapshot) rows(limit int) [][]span {
-	members := slices.Clone(s.View.Members)
+	members := s.View.Nodes()
 	largest := 1
 	for _, m := range members {
 		largest = max(largest, m.Partitions)
@@ -150,7 +152,7 @@ func (s snapshot) rows(limit int) [][]span {
 			name += " *"
 		}
 		rows = append(rows, []span{
-			plain(name), stateSpan(m), healthSpan(m), plain(formatOptional(m.ActiveActors)), plain(strconv.Itoa(m.Partitions)), faint(bar(m.Partitions, largest)),
+			plain(name), stateSpan(m), healthSpan(healthIn(s.View, m)), plain(formatOptional(m.ActiveActors)), plain(strconv.Itoa(m.Partitions)), faint(bar(m.Partitions, largest)),
 			plain(formatRollout(m)), plain(m.Version), plain(m.Address),
 		})
 	}
@@ -186,8 +188,8 @@ func stateSpan(m admin.Member) span {
 	return yellow(m.State)
 }
 
-func healthSpan(m admin.Member) span {
-	if h := health(m); h != healthy {
+func healthSpan(h string) span {
+	if h != healthy {
 		return red(h)
 	}
 	return green(healthy)

@@ -8,6 +8,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"catbird/cluster/verdict"
 	"catbird/persistence"
 	"catbird/router/admin"
 )
@@ -185,6 +186,18 @@ ring abc o
 }
 
 // A frame fits into a screen of any size, with and without colors.
+func TestWatchShowsADeadNode(t *testing.T) {
+	snap := snapshot{View: threeMembers()}
+	snap.View.Absent = []admin.Member{{Name: "d", State: "gone"}}
+	snap.View.Findings = []verdict.Finding{{Kind: verdict.Died, Node: "d", Problem: true}}
+	if frame := strings.Join(snap.frame(120, 30, false), "\n"); !strings.Contains(frame, ", 1 missing\n") || !strings.Contains(frame, "\nd     gone     died ") {
+		t.Errorf("the frame lacks the dead node:\n%s", frame)
+	}
+	if line := snap.line(); !strings.HasSuffix(line, " d=gone/died/-/0") {
+		t.Errorf("the line lacks the dead node: %s", line)
+	}
+}
+
 func TestFrameFits(t *testing.T) {
 	snap := snapshot{View: threeMembers(), Err: errors.New("gone")}
 	for width := range 100 {

@@ -38,9 +38,10 @@ type pool struct {
 	all      func() []*pool // the pools of the store
 }
 
-func (s *Store) newPool(size int, b *breaker) (*pool, error) {
+// newPool returns a pool that closes a connection after it has been idle for the given time.
+func (s *Store) newPool(size int, idle time.Duration, b *breaker) (*pool, error) {
 	c, id, values := s.base.Copy(), &s.identity, s.cfg.poolSettings(s.applicationName())
-	c.MaxConns = int32(size)
+	c.MaxConns, c.MaxConnIdleTime, c.HealthCheckPeriod = int32(size), idle, min(idle/2, c.HealthCheckPeriod)
 	// connAlive replaces the ping. It needs no round trip and detects connections that a
 	// restart of the server has closed.
 	c.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false }

@@ -42,4 +42,15 @@ func TestCallsQueueForTheConnectionsThatTheServerAllows(t *testing.T) {
 	if got := s.Stats().Allowed; got != 8 {
 		t.Errorf("got %d allowed connections, want 8", got)
 	}
+	t.Run("and leave room for another node afterward", func(t *testing.T) {
+		tier.Long(t, "connections are kept for 20 seconds")
+		deadline := time.After(3 * spareTime)
+		for tick := time.Tick(time.Second); s.main.p.Stat().TotalConns() > 1; {
+			select {
+			case <-tick:
+			case <-deadline:
+				t.Fatalf("the idle pool keeps %d connections", s.main.p.Stat().TotalConns())
+			}
+		}
+	})
 }

@@ -17,7 +17,7 @@ var (
 	rejectedPrivilege = rejection.Cause{Name: "privilege", Problem: "the PostgreSQL role lacks a privilege: grant the one that the log names"}
 	rejectedLogin     = rejection.Cause{Name: "login", Problem: "PostgreSQL rejects new connections: check the role, its password and pg_hba.conf"}
 	rejectedDiskFull  = rejection.Cause{Name: "disk_full", Problem: "the disk of PostgreSQL is full: free or add space"}
-	rejectedResources = rejection.Cause{Name: "resources", Problem: "PostgreSQL is out of memory or connections: raise the limit that the log names"}
+	rejectedResources = rejection.Cause{Name: "resources", Problem: "PostgreSQL is out of connections or memory: raise max_connections, or the limit that the log names"}
 	rejectedSchema    = rejection.Cause{Name: "schema", Problem: "a table, column or function is missing in PostgreSQL: restore the one that the log names"}
 	rejectedPooler    = rejection.Cause{Name: "pooler", Problem: "new connections to PostgreSQL do not respond: " +
 		"raise the pooler's pool size (PgBouncer: default_pool_size), or lower DATABASE_MAX_CONNECTIONS"}
