@@ -8,7 +8,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"catbird/cluster/verdict"
 	"catbird/persistence"
 	"catbird/router/admin"
 )
@@ -189,7 +188,7 @@ ring abc o
 func TestWatchShowsADeadNode(t *testing.T) {
 	snap := snapshot{View: threeMembers()}
 	snap.View.Absent = []admin.Member{{Name: "d", State: "gone"}}
-	snap.View.Findings = []verdict.Finding{{Kind: verdict.Died, Node: "d", Problem: true}}
+	snap.View.Findings = []admin.Finding{{Kind: "died", Node: "d", Problem: true}}
 	if frame := strings.Join(snap.frame(120, 30, false), "\n"); !strings.Contains(frame, ", 1 missing\n") || !strings.Contains(frame, "\nd     gone     died ") {
 		t.Errorf("the frame lacks the dead node:\n%s", frame)
 	}

@@ -57,6 +57,8 @@ func TestRollbackAndDrainBesideTheLastRelease(t *testing.T) {
 
 	t.Log("only nodes of the last release receive a rollback, during a plan")
 	ok(errorOf(c.Admin("c").ControlRollout(t.Context(), admin.RolloutCommand{Action: "start", Steps: "90:1h,100:1h"}))) // at 10%, c may own none
+	// A node of the last release does not follow the stored share, and forwards only with actors on.
+	ok(errorOf(c.Admin("a").ChangeFlags(t.Context(), admin.FlagChange{ActorSystem: new(true)})))
 	awaitActors(true)
 	ok(errorOf(c.Admin("a").ChangeFlags(t.Context(), admin.FlagChange{ActorSystem: new(false), All: time.Now()})))
 	awaitActors(false)

@@ -66,7 +66,9 @@ func TestInstallAndUpgrade(t *testing.T) {
 			n.t.Errorf("the claims are %s, want %s", got, first)
 		}
 	})
-	scenario("upgrade-production", func(n *namespace) { n.upgradeFrom(old, "--values="+old+"/values-production.yaml") })
+	scenario("upgrade-production", func(n *namespace) {
+		n.upgradeFrom(old, "--values="+old+"/values-production.yaml", "--set=config.MESSAGE_RETENTION=30d")
+	})
 }
 
 // namespace is the namespace of one release, named catbird.
