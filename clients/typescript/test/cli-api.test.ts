@@ -100,7 +100,7 @@ test('the command creates a group, adds and removes members, saves a file, and l
   await chat.post({ files: [new File(['data'], 'a.txt')] })
   assert.equal(await catbird.ok('save', 'Team', 'a.txt'), 'a.txt')
   assert.equal(readFileSync(join(directory, 'a.txt'), 'utf8'), 'data')
-  await catbird.fails(['save', 'Team', 'a.txt'], /already exists/)
+  await catbird.fails(['save', 'Team', 'a.txt'], /a.txt exists: choose a path/)
   assert.equal(await catbird.ok('save', 'Team', 'a.txt', '-o', '-'), 'data')
   await catbird.ok('leave', 'Team')
   await until(ann, 'change', () => chat.info.members.join() === ann.did)
