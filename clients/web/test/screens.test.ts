@@ -238,3 +238,28 @@ test('at 200% in German, every line and bar fits a small phone, and shows its an
     [],
   )
 })
+
+test('at 200% in German, the warning about a pin is whole, and a request shows its answers', async t => {
+  const demo = await Demo.start()
+  t.after(() => demo.close())
+  const [alice, bob] = await Promise.all([demo.open('alice', { size: 'phone' }), demo.open('bob')])
+  const id = await createGroup(alice, 'Choir', [])
+  const url = await alice.evaluate(async id => {
+    const chat = me.conversation(id)
+    await chat.pin(await chat.post('Rehearsal is on Tuesday at seven, in the small hall'))
+    await chat.setProfile({ history: true })
+    return (await chat.link(location.origin)).url
+  }, id)
+  await switchTo(alice, 'de')
+  await alice.evaluate(() => (document.documentElement.style.fontSize = '200%'))
+  const warning = alice.locator('.pins .unshared-pin small')
+  assert.equal(await warning.evaluate(small => small.scrollHeight > small.clientHeight + 1), false)
+  await alice.screenshot({ path: 'build/shots/large-unshared-pin.png' })
+
+  await bob.evaluate(url => me.askToJoin(url), url)
+  await alice.locator('.chat-bar .unshared-pins').waitFor()
+  await alice.screenshot({ path: 'build/shots/large-request.png' })
+  const isInSight = (answer: Element) =>
+    answer.getBoundingClientRect().bottom <= answer.closest('.chat-bar')!.getBoundingClientRect().bottom
+  assert.ok(await alice.getByRole('button', { name: /^Aufnehmen/ }).evaluate(isInSight))
+})
