@@ -2,7 +2,10 @@ package security
 
 import (
 	"bytes"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"net/http"
 	"regexp"
 	"strconv"
 	"sync"
@@ -49,11 +52,35 @@ func TestLargeReadsStayWithinTheMemoryLimit(t *testing.T) {
 				_, err := alice.GetMessages(t.Context(), catbird.GetMessages{ConvoID: largest.ConvoID})
 				return err
 			})
-			requestAtOnce(t, n, "sendMessage", func() error {
-				_, err := alice.SendMessage(t.Context(), largest)
-				return err
-			})
+			requestAtOnce(t, n, "sendMessage", sender(t, n, alice.DID(), largest))
 		})
+	}
+}
+
+// sender encodes the message only once. Under the race detector, 50 encoders would stall this process.
+func sender(t *testing.T, n *harness.Node, did string, m catbird.SendMessage) func() error {
+	t.Helper()
+	m.SenderDID = did
+	body, err := json.Marshal(m)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return func() error {
+		token, tokenErr := catbird.HS256([]byte(harness.Secret), "")(did, catbird.Prefix+"sendMessage")
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, n.URL+"/xrpc/"+catbird.Prefix+"sendMessage", bytes.NewReader(body))
+		if err := errors.Join(tokenErr, err); err != nil {
+			return err
+		}
+		r.Close, r.Header = true, http.Header{"Authorization": {"Bearer " + token}, "Content-Type": {"application/json"}}
+		response, err := http.DefaultClient.Do(r)
+		if err != nil {
+			return err
+		}
+		defer response.Body.Close()
+		if response.StatusCode != http.StatusOK {
+			return errors.New(response.Status)
+		}
+		return nil
 	}
 }
 
