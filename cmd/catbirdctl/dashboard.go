@@ -28,7 +28,7 @@ type totals struct {
 	ready, joining, leaving int
 	agree, unresponsive     int // nodes with the same ring; nodes that did not respond
 	actors                  int
-	missing                 int // nodes that are no members, such as dead ones
+	missing                 int // nodes that are not members, such as dead ones
 }
 
 func countMembers(v admin.ClusterView) (t totals) {

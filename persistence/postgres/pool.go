@@ -41,7 +41,8 @@ type pool struct {
 // newPool returns a pool that closes a connection after it has been idle for the given time.
 func (s *Store) newPool(size int, idle time.Duration, b *breaker) (*pool, error) {
 	c, id, values := s.base.Copy(), &s.identity, s.cfg.poolSettings(s.applicationName())
-	c.MaxConns, c.MaxConnIdleTime, c.HealthCheckPeriod = int32(size), idle, min(idle/2, c.HealthCheckPeriod)
+	c.MaxConns, c.MaxConnIdleTime = int32(size), idle
+	c.HealthCheckPeriod = min(c.HealthCheckPeriod, max(idle/2, time.Second)) // the URL can make idle 0, which a ticker refuses
 	// connAlive replaces the ping. It needs no round trip and detects connections that a
 	// restart of the server has closed.
 	c.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false }
